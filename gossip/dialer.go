@@ -66,7 +66,7 @@ func (d *dialer) redial() {
 // try begins another attempt at an address, if that is due.
 func (d *dialer) try(address string, a *attempts) {
 	now := time.Now()
-	if d.streamless() || d.strangers.at(address) {
+	if d.streamless() || d.nonMembers.at(address) {
 		a.first = now
 		return
 	}

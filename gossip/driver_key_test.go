@@ -52,7 +52,7 @@ func TestMembersWithCertificatesGossipUnderAKeyOfTheirOwn(t *testing.T) {
 		o.Logger = slog.New(slog.NewTextHandler(said, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}, "edge-1", "edge-2", "edge-3")
 	key := agree(t, all...)
-	if _, err := stranger(t, "", nil).Join([]string{all[0].node.GossipAddress()}); err == nil {
+	if _, err := nonMember(t, "", nil).Join([]string{all[0].node.GossipAddress()}); err == nil {
 		t.Error("memberlist talks without encryption")
 	}
 	if _, err := all[0].node.Keyring(t.Context()); err == nil || !strings.Contains(err.Error(), "by themselves") {

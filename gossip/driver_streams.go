@@ -50,8 +50,8 @@ func (d *driver) closeStream(e protocol.Close) {
 		return
 	}
 	d.dropStream(e.Conn)
-	if e.Reason == protocol.ReasonStranger || e.Reason == protocol.ReasonStranded || e.Reason == protocol.ReasonForeign {
-		d.noteStranger(s, e.Reason)
+	if e.Reason == protocol.ReasonNonMember || e.Reason == protocol.ReasonStranded || e.Reason == protocol.ReasonForeign {
+		d.noteNonMember(s, e.Reason)
 		s.Close()
 		return
 	}

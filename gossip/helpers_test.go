@@ -221,8 +221,8 @@ func (m *member) issue(tags ...string) *registry.Invalidation {
 	return inv
 }
 
-// stranger runs memberlist as a program that is not edgecache would.
-func stranger(t *testing.T, label string, key []byte) *memberlist.Memberlist {
+// nonMember runs memberlist as a program that is not edgecache would.
+func nonMember(t *testing.T, label string, key []byte) *memberlist.Memberlist {
 	t.Helper()
 	c := memberlist.DefaultLocalConfig()
 	c.Name, c.BindAddr, c.BindPort, c.AdvertiseAddr = "stranger", "127.0.0.1", 0, "127.0.0.1"

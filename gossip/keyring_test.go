@@ -99,10 +99,10 @@ func TestAKeyIsRotatedUnderLoad(t *testing.T) {
 		t.Error("it is let in")
 	}
 	at := []string{all[1].node.GossipAddress()}
-	if _, err := stranger(t, sealed, keyring.MemberlistKey([]byte(firstKey))).Join(at); err == nil {
+	if _, err := nonMember(t, sealed, keyring.MemberlistKey([]byte(firstKey))).Join(at); err == nil {
 		t.Error("the removed key joins by gossip")
 	}
-	if _, err := stranger(t, sealed, keyring.MemberlistKey([]byte(secondKey))).Join(at); err != nil {
+	if _, err := nonMember(t, sealed, keyring.MemberlistKey([]byte(secondKey))).Join(at); err != nil {
 		t.Errorf("the key in use, by gossip: %v", err)
 	}
 	all[0].stop()

@@ -105,7 +105,7 @@ func (n *Node) openMemberlist(address string) (*memberlistNode, error) {
 	c.Delegate, c.Events, c.Alive = m, m, m
 	c.GossipInterval, c.GossipNodes, c.RetransmitMult = gossipEvery, gossipNodes, retransmits
 	c.ProbeInterval, c.ProbeTimeout, c.PushPullInterval, c.TCPTimeout = probeEvery, probeTimeout, pushPullEvery, memberlistTimeout
-	c.GossipToTheDeadTime = 0 // the address may be a stranger's by now, and joinPeers finds a member that is back
+	c.GossipToTheDeadTime = 0 // the address may be a non-member's by now, and joinPeers finds a member that is back
 	c.UDPBufferSize, c.EnableCompression = packetBytes, false
 	m.queue.RetransmitMult = retransmits
 	m.queue.NumNodes = func() int { return m.others() + 1 }

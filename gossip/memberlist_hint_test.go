@@ -20,7 +20,7 @@ func TestForgedMessagesChangeNothing(t *testing.T) {
 	all := sealedCluster(t, "edge-1", "edge-2")
 	victim := all[1]
 	victim.meets(1)
-	forger := stranger(t, sealed, keyring.MemberlistKey([]byte(firstKey)))
+	forger := nonMember(t, sealed, keyring.MemberlistKey([]byte(firstKey)))
 	if _, err := forger.Join([]string{victim.node.GossipAddress()}); err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func TestForgedMessagesChangeNothing(t *testing.T) {
 	}
 	_ = victim.store.Epochs(func(e registry.EpochState) bool {
 		if e.Origin == uint64(stray.ID.Origin) {
-			t.Error("a record of a stranger was taken")
+			t.Error("a record of a non-member was taken")
 		}
 		return true
 	})

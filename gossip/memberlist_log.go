@@ -9,7 +9,7 @@ import (
 )
 
 // A memberlistLog passes on what memberlist logs. Only the first warning of each kind
-// stays a warning, and the others are logged for debugging. So strangers cannot
+// stays a warning, and the others are logged for debugging. So non-members cannot
 // fill the log.
 type memberlistLog struct {
 	log     *slog.Logger

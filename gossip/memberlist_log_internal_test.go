@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestWarningsOfStrangersAreLoggedOnceAndCounted(t *testing.T) {
+func TestWarningsOfNonMembersAreLoggedOnceAndCounted(t *testing.T) {
 	var text strings.Builder
 	var refused, dropped atomic.Uint64
 	l := &memberlistLog{log: slog.New(slog.NewTextHandler(&text, nil)), refused: &refused, dropped: &dropped}

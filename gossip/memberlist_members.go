@@ -13,7 +13,7 @@ var (
 
 // NotifyAlive implements memberlist.AliveDelegate. It refuses expelled nodes,
 // so that memberlist takes them for dead, whatever other nodes say. It also
-// refuses strangers: memberlist goes on sending to the address of a dead node,
+// refuses non-members: memberlist goes on sending to the address of a dead node,
 // where a node of another cluster may listen by now. joinPeers adds a new
 // member once the streams have let it in.
 func (m *memberlistNode) NotifyAlive(n *memberlist.Node) error {
@@ -27,10 +27,10 @@ func (m *memberlistNode) NotifyAlive(n *memberlist.Node) error {
 	return nil
 }
 
-// shuns reports whether an address belongs to an expelled node or a stranger.
+// shuns reports whether an address belongs to an expelled node or a non-member.
 // The node sends nothing there, so that memberlist finds the node dead.
 func (m *memberlistNode) shuns(address string) bool {
-	if id, ok := m.node.strangers.gossipingAt(address); ok && !m.node.members.has(id) {
+	if id, ok := m.node.nonMembers.gossipingAt(address); ok && !m.node.members.has(id) {
 		return true
 	}
 	if !m.node.members.anyExpelled() {

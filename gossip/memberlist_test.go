@@ -65,14 +65,14 @@ func TestGossipOfALongRecordIsItsID(t *testing.T) {
 	})
 }
 
-func TestGossipRefusesStrangers(t *testing.T) {
+func TestGossipRefusesNonMembers(t *testing.T) {
 	t.Parallel()
 	m := sealedCluster(t, "edge-1")[0]
 	at := m.node.GossipAddress()
 	right := keyring.MemberlistKey([]byte(firstKey))
 	for name, s := range map[string]*memberlist.Memberlist{
-		"another key": stranger(t, sealed, keyring.MemberlistKey([]byte(secondKey))), "no key": stranger(t, sealed, nil),
-		"another label": stranger(t, "another label", right), "no label": stranger(t, "", right),
+		"another key": nonMember(t, sealed, keyring.MemberlistKey([]byte(secondKey))), "no key": nonMember(t, sealed, nil),
+		"another label": nonMember(t, "another label", right), "no label": nonMember(t, "", right),
 	} {
 		before := m.node.Memberlist().Refused
 		if _, err := s.Join([]string{at}); err == nil {
@@ -85,7 +85,7 @@ func TestGossipRefusesStrangers(t *testing.T) {
 			return nil
 		})
 	}
-	if _, err := stranger(t, sealed, right).Join([]string{at}); err != nil {
+	if _, err := nonMember(t, sealed, right).Join([]string{at}); err != nil {
 		t.Errorf("with key and label: %v", err)
 	}
 }

@@ -67,7 +67,7 @@ func (m *members) staying() []protocol.Member {
 	return slices.DeleteFunc(slices.Clone(m.list), func(one protocol.Member) bool { return one.Out })
 }
 
-// of returns what is known of an id. A stranger counts as out.
+// of returns what is known of an id. A non-member counts as out.
 func (m *members) of(id protocol.NodeID) protocol.Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -46,13 +46,13 @@ type Node struct {
 	seeds  []*seed                            // one for each address of gossip.join
 	toMeet atomic.Pointer[[]protocol.Contact] // see [protocol.Core.ToMeet]
 
-	expects   atomic.Int64 // see [protocol.Core.Expects]
-	strangers strangers
-	outdated  outdated
-	union     union
-	refusals  refusals
-	unreached unreached
-	problems  atomic.Pointer[problems]
+	expects    atomic.Int64 // see [protocol.Core.Expects]
+	nonMembers nonMembers
+	outdated   outdated
+	union      union
+	refusals   refusals
+	unreached  unreached
+	problems   atomic.Pointer[problems]
 
 	predecessors atomic.Pointer[registry.Fault] // see notePredecessors; nil: there are none
 

@@ -18,6 +18,6 @@ func TestTheVersionOfAPeerOutlastsOneOfItsTwoStreams(t *testing.T) {
 		t.Error("the version of a connected peer is forgotten")
 	}
 	if p.remove(second, nobody); len(p.allHellos()) != 0 {
-		t.Error("the version of a stranger that has left is kept")
+		t.Error("the version of a non-member that has left is kept")
 	}
 }

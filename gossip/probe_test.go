@@ -40,11 +40,11 @@ func TestAProbeTellsWhetherANodeWouldBeLetInAndJoinsNothing(t *testing.T) {
 	}
 }
 
-// The stranger takes any node that announces itself. It does so in the background,
+// The non-member takes any node that announces itself. It does so in the background,
 // so the probe is repeated.
 func TestAProbeDoesNotAnnounceItself(t *testing.T) {
 	t.Parallel()
-	list := stranger(t, "", nil)
+	list := nonMember(t, "", nil)
 	o := gossip.Defaults()
 	for range 5 {
 		if _, udp, err := o.ProbeMemberlist(t.Context(), list.LocalNode().Address()); err != nil || !udp {

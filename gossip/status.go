@@ -100,7 +100,7 @@ func (n *Node) Faults() (list []registry.Fault) {
 	if len(refused) == 0 && len(isOutdated) == 0 && !n.peers.met(n.self()) && !n.joinsOnlyItself() {
 		add(fault.Alone, "no other node answers at the addresses of gossip.join: "+strings.Join(n.opts.Join, ", "))
 	}
-	list = append(list, n.strangerFaults()...)
+	list = append(list, n.nonMemberFaults()...)
 	add(fault.ClusterDegraded, n.knownKey())
 	if n.keys.FileIsOutdated() {
 		list = append(list, fault.WithRemedy(fault.KeysOutdated, "", "gossip.secret_file has old keys, and cannot be written",

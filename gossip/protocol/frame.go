@@ -127,7 +127,7 @@ const (
 	ReasonSilent                      // nothing arrived from the node for too long
 	ReasonExpelled                    // the node was expelled
 	ReasonBarred                      // the node is no member, and all its keys are barred
-	ReasonStranger                    // the node is unknown, and answers at the address of a member; never sent
+	ReasonNonMember                   // the node is unknown, and answers at the address of a member; never sent
 	ReasonStranded                    // the node is of another cluster, and a merge could cost the majority; never sent
 	ReasonForeign                     // the node is of another cluster, which this one does not look for; never sent
 )
@@ -152,7 +152,7 @@ func (r Reason) String() string {
 		return "it was expelled from the cluster"
 	case ReasonBarred:
 		return "it is not a member, and an expelled member knew all its keys: give it a newer key"
-	case ReasonStranger:
+	case ReasonNonMember:
 		return "an address of a dead member is in use again, in the other cluster"
 	case ReasonStranded:
 		return "one of the two clusters is unsynced, and its dead members would take the majority from the other"

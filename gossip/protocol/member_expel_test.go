@@ -110,7 +110,7 @@ func TestARefusalTellsOfTheExpulsion(t *testing.T) {
 		name string
 		by   protocol.NodeID
 		want bool
-	}{{"by a member", 2, true}, {"by a stranger", 9, false}} {
+	}{{"by a member", 2, true}, {"by a non-member", 9, false}} {
 		t.Run(row.name, func(t *testing.T) {
 			c := newCrowd(2)
 			if c.refused(row.by) != 0 {

@@ -20,7 +20,7 @@ func (c *Core) connect(e Connected) {
 	case e.Peer.Node == self.Node && e.Peer.Epoch == self.Epoch:
 		c.close(p, ReasonSelf)
 	case !known && e.Redialed && e.Peer.Node != self.Node && !c.wasIntroduced(e.Peer.Node):
-		c.closeStranger(p, ReasonStranger)
+		c.closeNonMember(p, ReasonNonMember)
 	case c.closeBarred(p):
 	case e.Peer.Node == self.Node:
 		c.meetTwin(p)

@@ -24,11 +24,11 @@ func TestWhatIsShownByAnotherWayIsPulled(t *testing.T) {
 	own := protocol.EpochID{Origin: b.self.Node, Epoch: b.self.Epoch}
 	b.step(protocol.Shown{ID: protocol.RecordID{EpochID: own, Seq: 1 << 40}})
 	if e, ok := last[protocol.Renew](b); ok {
-		t.Errorf("a stranger's word of this node's own record: %+v", e)
+		t.Errorf("a non-member's word of this node's own record: %+v", e)
 	}
 	c.run(2 * second)
 	if b.until <= c.now {
-		t.Error("a stranger's word of this node's own record makes it unsynced")
+		t.Error("a non-member's word of this node's own record makes it unsynced")
 	}
 }
 

@@ -59,7 +59,7 @@ func (n *node) do(e protocol.Effect) {
 }
 
 // hint applies a record that arrived outside of streams. It may be forged, so
-// it counts only when it arrives on a stream as well. Records of strangers and
+// it counts only when it arrives on a stream as well. Records of non-members and
 // of expelled nodes are ignored.
 func (n *node) hint(r protocol.Record) {
 	known := slices.ContainsFunc(n.knownMembers, func(m protocol.Member) bool { return m.ID == r.ID.Origin && !m.Expelled })

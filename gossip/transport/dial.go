@@ -160,6 +160,6 @@ func newClient(raw, conn net.Conn) (*grpc.ClientConn, error) {
 	)
 }
 
-var errNoHello = fmt.Errorf("%w: no hello within %v", ErrStranger, setupTimeout)
+var errNoHello = fmt.Errorf("%w: no hello within %v", ErrNotAPeer, setupTimeout)
 
 var errSlow = errors.New("closed before the peer took all that was sent")

@@ -14,7 +14,7 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-func TestDialOfStrangers(t *testing.T) {
+func TestDialOfNonMembers(t *testing.T) {
 	testkit.Costly(t)
 	t.Parallel()
 	plain := httptest.NewServer(http.NotFoundHandler())
@@ -30,8 +30,8 @@ func TestDialOfStrangers(t *testing.T) {
 		"HTTPS":      secure.Listener.Addr().String(),
 		"silent":     silent.Addr().String(),
 	} {
-		if err := dial(t, n, address); !errors.Is(err, transport.ErrStranger) {
-			t.Errorf("%s: %v, want %v", name, err, transport.ErrStranger)
+		if err := dial(t, n, address); !errors.Is(err, transport.ErrNotAPeer) {
+			t.Errorf("%s: %v, want %v", name, err, transport.ErrNotAPeer)
 		}
 	}
 	if err := dial(t, n, testkit.Address(t)); !errors.Is(err, syscall.ECONNREFUSED) {

@@ -16,7 +16,7 @@ var (
 	ErrLabel       = errors.New("another label")
 	ErrKeys        = errors.New("no key in common")
 	ErrCertificate = errors.New("certificate")
-	ErrStranger    = errors.New("not an edgecache peer")
+	ErrNotAPeer    = errors.New("not an edgecache peer")
 	ErrUnprotected = errors.New("not a loopback address: needs tls files, a keyring or insecure")
 	ErrClosed      = errors.New("transport closed")
 	ErrBusy        = errors.New("too many peers")
@@ -25,7 +25,7 @@ var (
 	ErrUnattached = errors.New("it has no cluster yet")
 
 	errRefused    = errors.New("refused by the peer")
-	errGossipPort = fmt.Errorf("%w: this is a node's gossip port", ErrStranger)
+	errGossipPort = fmt.Errorf("%w: this is a node's gossip port", ErrNotAPeer)
 )
 
 // GossipPort is what a node answers on its gossip port to a node that takes it
@@ -49,18 +49,18 @@ func explain(err error) error {
 	case errors.As(err, &record) && string(record.RecordHeader[:]) == GossipPort[:len(record.RecordHeader)]:
 		return errGossipPort
 	case errors.As(err, &record):
-		return fmt.Errorf("%w: it does not speak TLS", ErrStranger)
+		return fmt.Errorf("%w: it does not speak TLS", ErrNotAPeer)
 	case strings.Contains(text, "certificate"):
 		if strings.Contains(text, "remote error") {
 			return fmt.Errorf("%w: the peer refuses ours: %w", ErrCertificate, err)
 		}
 		return fmt.Errorf("%w: %w", ErrCertificate, err)
 	case strings.Contains(text, "tls: "):
-		return fmt.Errorf("%w: %w", ErrStranger, err)
+		return fmt.Errorf("%w: %w", ErrNotAPeer, err)
 	case errors.Is(err, os.ErrDeadlineExceeded) || errors.As(err, &timeout) && timeout.Timeout():
-		return fmt.Errorf("%w: no handshake within %v", ErrStranger, setupTimeout)
+		return fmt.Errorf("%w: no handshake within %v", ErrNotAPeer, setupTimeout)
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
-		return fmt.Errorf("%w: it closed the connection in the handshake", ErrStranger)
+		return fmt.Errorf("%w: it closed the connection in the handshake", ErrNotAPeer)
 	}
 	return err
 }
@@ -68,7 +68,7 @@ func explain(err error) error {
 // Refused reports whether an error means that one end refused the other. Other
 // errors mean that the connection failed.
 func Refused(err error) bool {
-	for _, target := range []error{ErrLabel, ErrKeys, ErrCertificate, ErrStranger, ErrUnprotected, ErrBusy, errRefused} {
+	for _, target := range []error{ErrLabel, ErrKeys, ErrCertificate, ErrNotAPeer, ErrUnprotected, ErrBusy, errRefused} {
 		if errors.Is(err, target) {
 			return true
 		}

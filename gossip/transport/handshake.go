@@ -78,7 +78,7 @@ func (t *Transport) handshake(ctx context.Context, raw net.Conn, dialed bool) (*
 	case t.ctx.Err() != nil:
 		err = ErrClosed
 	case err != nil:
-		if err = explain(err); dialed && errors.Is(err, ErrStranger) {
+		if err = explain(err); dialed && errors.Is(err, ErrNotAPeer) {
 			err = fmt.Errorf("%w; %s", err, whatToJoin)
 		}
 	}
@@ -123,7 +123,7 @@ func (t *Transport) welcome(raw net.Conn, dialed bool) (*proven, error) {
 	}
 	state := s.conn.ConnectionState()
 	if state.NegotiatedProtocol != protocol {
-		return nil, fmt.Errorf("%w: its protocol is %q, not %q", ErrStranger, state.NegotiatedProtocol, protocol)
+		return nil, fmt.Errorf("%w: its protocol is %q, not %q", ErrNotAPeer, state.NegotiatedProtocol, protocol)
 	}
 	var err error
 	if s.exported, err = state.ExportKeyingMaterial("EXPORTER-edgecache-peer", nil, 32); err != nil {
@@ -166,7 +166,7 @@ func (s *session) dial() error {
 	case noKey:
 		return s.refusedBy(fmt.Errorf("the peer refuses this node: %w", ErrKeys))
 	}
-	return fmt.Errorf("%w: verdict %d", ErrStranger, verdict[0])
+	return fmt.Errorf("%w: verdict %d", ErrNotAPeer, verdict[0])
 }
 
 func (s *session) accept() error {

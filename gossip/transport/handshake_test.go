@@ -101,8 +101,8 @@ func TestKeyRotation(t *testing.T) {
 			connect(t, second, first)
 		}
 	}
-	stranger := start(t, transport.Options{Keys: keys("a")})
-	if err := dial(t, stranger, first.Addr().String()); !errors.Is(err, transport.ErrKeys) {
+	nonMember := start(t, transport.Options{Keys: keys("a")})
+	if err := dial(t, nonMember, first.Addr().String()); !errors.Is(err, transport.ErrKeys) {
 		t.Errorf("with the removed key: %v, want %v", err, transport.ErrKeys)
 	}
 }
@@ -150,7 +150,7 @@ func TestManInTheMiddle(t *testing.T) {
 	}
 }
 
-func TestStrangersThatDial(t *testing.T) {
+func TestNonMembersThatDial(t *testing.T) {
 	log := newSink()
 	n := start(t, transport.Options{Logger: log.logger()})
 	conn, err := net.Dial("tcp", n.Addr().String())
@@ -191,7 +191,7 @@ func TestAProgramThatIsNoNodeDoesNotCountAsOne(t *testing.T) {
 	defer encrypted.Close()
 	for _, server := range []*httptest.Server{plain, encrypted} {
 		err := dial(t, start(t, transport.Options{}), server.Listener.Addr().String())
-		if !errors.Is(err, transport.ErrStranger) || transport.NodeAnswered(err) {
+		if !errors.Is(err, transport.ErrNotAPeer) || transport.NodeAnswered(err) {
 			t.Errorf("%s: a node answered %t: %v", server.URL, transport.NodeAnswered(err), err)
 		}
 	}

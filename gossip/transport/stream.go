@@ -181,7 +181,7 @@ func (s *Stream) because(err error) error {
 	case codes.ResourceExhausted, codes.FailedPrecondition:
 		return fmt.Errorf("%w: %s", errRefused, st.Message())
 	case codes.Unimplemented:
-		return fmt.Errorf("%w: %s", ErrStranger, st.Message())
+		return fmt.Errorf("%w: %s", ErrNotAPeer, st.Message())
 	}
 	return fmt.Errorf("connection lost: %s", st.Message())
 }
@@ -201,7 +201,7 @@ func (s *Stream) open() error {
 		return s.because(err)
 	}
 	if len(first) != 1 || len(first[0]) > maxHello {
-		return fmt.Errorf("%w: no hello of at most %d bytes came first", ErrStranger, maxHello)
+		return fmt.Errorf("%w: no hello of at most %d bytes came first", ErrNotAPeer, maxHello)
 	}
 	s.mu.Lock()
 	s.hello, s.up = first[0], s.cause == nil

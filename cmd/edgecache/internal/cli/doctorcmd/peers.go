@@ -181,7 +181,7 @@ func mendPeer(err error) string {
 		return "give all nodes certificates of one authority, and name that in gossip.tls.ca"
 	case errors.Is(err, transport.ErrUnprotected):
 		return "set gossip.secret_file or gossip.tls"
-	case errors.Is(err, transport.ErrStranger):
+	case errors.Is(err, transport.ErrNotAPeer):
 		return "set gossip.join to the other node's gossip.peer_listen, not its gossip.listen"
 	}
 	return "start the node there, open its gossip.peer_listen in the firewall, or take it out of gossip.join"

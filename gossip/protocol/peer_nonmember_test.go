@@ -64,7 +64,7 @@ func TestTwoNewNodesThatFindDifferentClustersDoNotUniteThem(t *testing.T) {
 	}
 }
 
-func TestAnUnsyncedStrangerUnitesOnlyIfTheMajorityHolds(t *testing.T) {
+func TestAnUnsyncedNonMemberUnitesOnlyIfTheMajorityHolds(t *testing.T) {
 	for _, row := range []struct {
 		dead              int
 		unsynced, entered bool

@@ -15,20 +15,20 @@ import (
 )
 
 const (
-	// strangerFor is how long an address is left alone after a stranger has
+	// nonMemberFor is how long an address is left alone after a non-member has
 	// answered there. A member that returns to it dials this node meanwhile.
-	strangerFor = 3 * time.Second
-	// strangerKept is how long a stranger is remembered after it was last met.
-	strangerKept = time.Minute
+	nonMemberFor = 3 * time.Second
+	// nonMemberKept is how long a non-member is remembered after it was last met.
+	nonMemberKept = time.Minute
 )
 
-// strangers has the nodes of other clusters that this node has met and refused.
-type strangers struct {
+// nonMembers has the nodes of other clusters that this node has met and refused.
+type nonMembers struct {
 	mu  sync.Mutex         // protects met
-	met map[string]meeting // by the address that this node dialed, or else by the one that the stranger gives
+	met map[string]meeting // by the address that this node dialed, or else by the one that the non-member gives
 }
 
-// A meeting describes the streams with one stranger.
+// A meeting describes the streams with one non-member.
 type meeting struct {
 	id          protocol.NodeID
 	name        string
@@ -39,14 +39,14 @@ type meeting struct {
 	logged      bool
 }
 
-// note notes a stranger, and reports whether to log it. That is so once, and
-// only if it stays a stranger: a new member may answer at the address of an old
+// note notes a non-member, and reports whether to log it. That is so once, and
+// only if it stays a non-member: a new member may answer at the address of an old
 // one a moment before this node hears of it.
-func (s *strangers) note(address string, h protocol.Hello, why protocol.Reason) (m meeting, log bool) {
+func (s *nonMembers) note(address string, h protocol.Hello, why protocol.Reason) (m meeting, log bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(s.met, func(_ string, m meeting) bool { return now.Sub(m.last) > strangerKept })
+	maps.DeleteFunc(s.met, func(_ string, m meeting) bool { return now.Sub(m.last) > nonMemberKept })
 	if s.met == nil || len(s.met) >= mostRefusals {
 		s.met = map[string]meeting{}
 	}
@@ -54,15 +54,15 @@ func (s *strangers) note(address string, h protocol.Hello, why protocol.Reason) 
 	if !ok || m.id != h.Node {
 		m = meeting{id: h.Node, first: now}
 	}
-	log = !m.logged && now.Sub(m.first) >= strangerFor
+	log = !m.logged && now.Sub(m.first) >= nonMemberFor
 	m.name, m.address, m.gossip, m.why = h.Name, h.Address, h.Gossip, why
 	m.last, m.logged = now, m.logged || log
 	s.met[address] = m
 	return m, log
 }
 
-// lasting returns the strangers that were logged, and are still met.
-func (s *strangers) lasting() (list []meeting) {
+// lasting returns the non-members that were logged, and are still met.
+func (s *nonMembers) lasting() (list []meeting) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range s.met {
@@ -75,51 +75,51 @@ func (s *strangers) lasting() (list []meeting) {
 	return list
 }
 
-// at reports whether a stranger has just answered at an address.
-func (s *strangers) at(address string) bool {
+// at reports whether a non-member has just answered at an address.
+func (s *nonMembers) at(address string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	m, ok := s.met[address]
-	return ok && time.Since(m.last) < strangerFor
+	return ok && time.Since(m.last) < nonMemberFor
 }
 
-// gossipingAt returns the stranger whose memberlist was recently at an address.
-func (s *strangers) gossipingAt(address string) (id protocol.NodeID, ok bool) {
+// gossipingAt returns the non-member whose memberlist was recently at an address.
+func (s *nonMembers) gossipingAt(address string) (id protocol.NodeID, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range s.met {
-		if m.gossip == address && time.Since(m.last) < 2*strangerFor {
+		if m.gossip == address && time.Since(m.last) < 2*nonMemberFor {
 			return m.id, true
 		}
 	}
 	return 0, false
 }
 
-// noteStranger notes that the peer of a stream is of another cluster.
-func (d *driver) noteStranger(s *transport.Stream, why protocol.Reason) {
+// noteNonMember notes that the peer of a stream is of another cluster.
+func (d *driver) noteNonMember(s *transport.Stream, why protocol.Reason) {
 	of, ok := d.peers.of(s)
 	if !ok {
 		return
 	}
 	d.union.noteRefusal(s.Address(), why)
 	address := cmp.Or(s.Address(), of.hello.Address)
-	if m, log := d.strangers.note(address, of.hello, why); log {
-		d.log.Warn("gossip: a node of another cluster is refused; "+d.strangerRemedy(m), "node", m.name, "address", address, "because", why.String())
+	if m, log := d.nonMembers.note(address, of.hello, why); log {
+		d.log.Warn("gossip: a node of another cluster is refused; "+d.nonMemberRemedy(m), "node", m.name, "address", address, "because", why.String())
 	}
 }
 
-// strangerFaults returns a fault for each node of another cluster that this node keeps refusing.
-func (n *Node) strangerFaults() (list []registry.Fault) {
-	for _, m := range n.strangers.lasting() {
+// nonMemberFaults returns a fault for each node of another cluster that this node keeps refusing.
+func (n *Node) nonMemberFaults() (list []registry.Fault) {
+	for _, m := range n.nonMembers.lasting() {
 		if !n.members.has(m.id) {
 			list = append(list, fault.WithRemedy(fault.ClusterDegraded, "",
-				fmt.Sprintf("peer %s at %s is of another cluster, and is refused", m.name, m.address), n.strangerRemedy(m)))
+				fmt.Sprintf("peer %s at %s is of another cluster, and is refused", m.name, m.address), n.nonMemberRemedy(m)))
 		}
 	}
 	return list
 }
 
-func (n *Node) strangerRemedy(m meeting) string {
+func (n *Node) nonMemberRemedy(m meeting) string {
 	if m.why == protocol.ReasonStranded {
 		return strandedRemedy
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-func TestAStrangerAtTheAddressOfADeadMemberStaysAStranger(t *testing.T) {
+func TestANonMemberAtTheAddressOfADeadMemberStaysANonMember(t *testing.T) {
 	testkit.Costly(t)
 	t.Parallel()
 	said := &logBuffer{}
@@ -28,7 +28,7 @@ func TestAStrangerAtTheAddressOfADeadMemberStaysAStranger(t *testing.T) {
 	if _, err := a[0].node.JoinMemberlist(b[1].node.GossipAddress()); err != nil {
 		t.Log("the address is shunned already:", err)
 	}
-	testkit.Eventually(t, "the stranger and the loss of the majority are logged", func() error {
+	testkit.Eventually(t, "the non-member and the loss of the majority are logged", func() error {
 		if text := said.String(); !strings.Contains(text, "another cluster") || !strings.Contains(text, "no answer from edge-2") {
 			return errors.New(text)
 		}

@@ -5,9 +5,9 @@ import "slices"
 // keepsApart is the first minor version whose nodes refuse the list of another cluster.
 const keepsApart = 12
 
-// closeStranger closes a stream to a node of another cluster. It sends no
+// closeNonMember closes a stream to a node of another cluster. It sends no
 // reason, since a node of 0.8 would log that at each of its tries.
-func (c *Core) closeStranger(p *peer, why Reason) {
+func (c *Core) closeNonMember(p *peer, why Reason) {
 	c.do(Close{Conn: p.conn, Reason: why})
 	c.disconnect(p.conn)
 }
@@ -45,9 +45,9 @@ func (c *Core) admitList(p *peer, s State) bool {
 	case theirs == unattached, c.sharesCluster(s.Members):
 		return true
 	case !p.ordered && (own == established || !wanted):
-		c.closeStranger(p, ReasonForeign)
+		c.closeNonMember(p, ReasonForeign)
 	case c.mergeWaits(s):
-		c.closeStranger(p, ReasonStranded)
+		c.closeNonMember(p, ReasonStranded)
 	default:
 		return true
 	}
