@@ -15,10 +15,10 @@
 //   - A spare copy is an entry that no client uses, which is kept for an outage. It is
 //     renewed now and then, and its next lookup confirms it. See package refreshpolicy.
 //   - The hard timeout of a registry is how long a fetch may last, although it counts as
-//     failed from its timeout on. The fallback timeout of a mirror's entry is how long a client waits for
-//     the origin before it gets the entry.
-//   - The cache directives of a registry are the TTL and the stale windows that it asks for with a
-//     record, see [registry.Freshness]. The policy decides what becomes of them.
+//     failed from its timeout on. The fallback timeout of a mirror's entry is how
+//     long a client waits for the origin before it gets the entry.
+//   - The cache directives of a registry are the TTL and the stale windows that it asks
+//     for with a record, see [registry.Freshness]. The policy decides what becomes of them.
 //   - A selector names what an invalidation is about. It is a single key, or it is
 //     wide: a tag, a prefix, a registry, or everything.
 //   - The mode of an invalidation says when a covered record may still be served: with
@@ -59,8 +59,8 @@
 // that is no hit. The mode joins a flight, and fills.runFlight has the mode fetch and store:
 //
 //	upstream has             mode                     looks up in       asks in       stores in
-//	records    recordMode               records.go        fill_call.go  entry_store.go
-//	responses  mirrorMode, memberRoute  mirror_lookup.go  fill_call.go  entry_store.go
+//	records                  recordMode               records.go        fill_call.go  entry_store.go
+//	responses                mirrorMode, memberRoute  mirror_lookup.go  fill_call.go  entry_store.go
 //	records from a parent    leafMode                 records.go        leaf.go       leaf.go
 //	responses from a parent  mirrorMode, parentRoute  mirror_lookup.go  leaf.go       leaf.go
 //
@@ -158,12 +158,12 @@
 //
 // Making and changing a cache:
 //
-//	cache.go         New, Open and Close; the parts and the choice of modes
-//	options.go       options, policies, and the interfaces to the disk and to other nodes
-//	reload.go        replaces registries while the cache runs
-//	core.go          what all parts share: the order lock, positions, cache time
-//	core_entries.go  whether an entry may be served or replaced
-//	core_modes.go    the shared questions that differ for mirrors and leaves
+//	cache.go               New, Open and Close; the parts and the choice of modes
+//	options.go             options, policies, and the interfaces to the disk and to other nodes
+//	reload.go              replaces registries while the cache runs
+//	core.go                what all parts share: the order lock, positions, cache time
+//	core_entries.go        whether an entry may be served or replaced
+//	core_modes.go          the shared questions that differ for mirrors and leaves
 //
 // One registry:
 //
@@ -178,58 +178,58 @@
 //
 // Lookups:
 //
-//	lookup.go        chooses the registries, and answers a hit
-//	lookup_merge.go  unites the records of several registries
-//	records.go       a miss or a stale entry of a record
-//	fill.go          flights
-//	fill_call.go     asks the owner or the source; retries, batches, old answers
-//	entry.go         the facts that an entry stores
-//	entry_store.go   replies, and what each makes of the entry
-//	memory.go        holds the entries within the limit
-//	list.go          a registry's names and tags
-//	list_load.go     gets them from the source or a peer
-//	list_names.go    answers a request for names
+//	lookup.go              chooses the registries, and answers a hit
+//	lookup_merge.go        unites the records of several registries
+//	records.go             a miss or a stale entry of a record
+//	fill.go                flights
+//	fill_call.go           asks the owner or the source; retries, batches, old answers
+//	entry.go               the facts that an entry stores
+//	entry_store.go         replies, and what each makes of the entry
+//	memory.go              holds the entries within the limit
+//	list.go                a registry's names and tags
+//	list_load.go           gets them from the source or a peer
+//	list_names.go          answers a request for names
 //
 // Changes:
 //
-//	invalidate.go       Invalidate, and waiting for other nodes to confirm
-//	fence.go            applies and logs invalidations; the timeline
-//	fence_spellings.go  the same name in another case
-//	write.go            passes writes on
-//	watch.go            runs watches and probes
-//	watch_events.go     applies what a watch reports; shortens freshness without one
-//	watch_needs.go      sees to it that some node watches each name
-//	subscriptions.go    clients and leaves that follow changes
-//	freeze.go           lays frozen records over the answers
-//	endings.go          tells the history of records that end
+//	invalidate.go          Invalidate, and waiting for other nodes to confirm
+//	fence.go               applies and logs invalidations; the timeline
+//	fence_spellings.go     the same name in another case
+//	write.go               passes writes on
+//	watch.go               runs watches and probes
+//	watch_events.go        applies what a watch reports; shortens freshness without one
+//	watch_needs.go         sees to it that some node watches each name
+//	subscriptions.go       clients and leaves that follow changes
+//	freeze.go              lays frozen records over the answers
+//	endings.go             tells the history of records that end
 //
 // Fetches that no client waits for:
 //
-//	load.go        the first load, and refreshes on request
-//	refresher.go   entries in use, before they go stale
-//	warm.go        the state of warm names and spare copies
-//	warm_sweep.go  renews them
+//	load.go                the first load, and refreshes on request
+//	refresher.go           entries in use, before they go stale
+//	warm.go                the state of warm names and spare copies
+//	warm_sweep.go          renews them
 //
 // The disk:
 //
-//	disk.go           the queue of writes; the identities of registries
-//	disk_write.go     writes batches, and catches up after a full queue
-//	disk_read.go      reads entries, and admits them to memory
-//	disk_load.go      the start; lists; how long entries stay
-//	disk_ghosts.go    whether an evicted entry comes back fresh; read it before you change entries in memory
-//	disk_timeline.go  keeps the timelines through a restart
-//	disk_bodies.go    the files of responses
+//	disk.go                the queue of writes; the identities of registries
+//	disk_write.go          writes batches, and catches up after a full queue
+//	disk_read.go           reads entries, and admits them to memory
+//	disk_load.go           the start; lists; how long entries stay
+//	disk_ghosts.go         whether an evicted entry comes back fresh; read it before you change entries in memory
+//	disk_timeline.go       keeps the timelines through a restart
+//	disk_bodies.go         the files of responses
 //
 // Other nodes:
 //
-//	peers.go             owners, and changes between members
-//	peers_copies.go      copies of entries between members
-//	parent.go            answers leaves
-//	leaf.go              asks the parent, and stores its answers
-//	leaf_refresh.go      a leaf's pushes, lists and checks of many names
-//	replicator.go        the two members that keep each response
-//	replicator_offer.go  offers a response to them
-//	replicator_take.go   takes an offer
+//	peers.go               owners, and changes between members
+//	peers_copies.go        copies of entries between members
+//	parent.go              answers leaves
+//	leaf.go                asks the parent, and stores its answers
+//	leaf_refresh.go        a leaf's pushes, lists and checks of many names
+//	replicator.go          the two replicas of each response; rebalancing
+//	replicator_offer.go    offers a response to them
+//	replicator_take.go     takes an offer
 //
 // Mirrors:
 //
@@ -237,14 +237,14 @@
 //	mirror_lookup.go          a miss or a stale response, and the fallback in an outage
 //	mirror_variants.go        finds the variants of a URL
 //	mirror_bodies.go          bodies that are still arriving, also from other nodes
-//	mirror_implicit_purge.go  responses that the origin has withdrawn
+//	mirror_implicit_purge.go  responses that the origin no longer gives
 //	mirror_revoked.go         refused credentials, secrets in selectors, traces of content
 //
 // Operators:
 //
-//	inspect.go      registries, entries and counters
-//	explanation.go  why an entry is fresh or stale
-//	coverage.go     what an outage would leave, for package coverage
+//	inspect.go             registries, entries and counters
+//	explanation.go         why an entry is fresh or stale
+//	coverage.go            what an outage would leave, for package coverage
 //
 // The packages below internal know nothing of the cache:
 //

@@ -23,8 +23,8 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Each response of a mirror has two replicas, and package placement has the model. The replicas follow the members,
-// rebalance the disk when those change, and lend their copies. None of that asks the origin.
+// Each response of a mirror has two replicas, and package placement has the model. The replicator follows the members,
+// rebalances the disk when those change, and answers peer fetches. None of that asks the origin.
 
 const (
 	rosterEvery = 200 * time.Millisecond // how often the members are looked at

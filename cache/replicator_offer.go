@@ -221,7 +221,7 @@ func (rp *replicator) heed(p *replicaPlan, l *offerLane, o offering, reply place
 	return true
 }
 
-// Package eviction says what leaves a full disk first. The replicas give it the facts of the cluster: which
+// Package eviction says what leaves a full disk first. The replicator gives it the facts of the cluster: which
 // copies another member has, and which responses are read elsewhere.
 
 // roleAmong returns the role of this member's copy if one of its replicas that fits a condition has the response.

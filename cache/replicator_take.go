@@ -29,7 +29,7 @@ func (c *Cache) TakeParcels(ctx context.Context, member uint64, data []byte, beg
 	return c.mirrors.replicator.takeCall(ctx, offerCall{from: member, hasParcels: true, asOf: began, read: read}, data)
 }
 
-// A offerCall is what the offers of one call have in common.
+// An offerCall is what the offers of one call have in common.
 type offerCall struct {
 	from       uint64
 	hasParcels bool

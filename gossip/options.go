@@ -104,7 +104,7 @@ type Local interface {
 	TakeParcels(ctx context.Context, member uint64, offers []byte, began registry.Position, read time.Time) []byte
 
 	FillList(ctx context.Context, r ownership.ListRequest)
-	// CopyList, WatchFor and Promised must not wait.
+	// CopyList, WatchFor and NoteWatchLeases must not wait.
 	CopyList(r ownership.ListRequest) (list ownership.List, ok bool)
 	WatchFor(r ownership.Request) ownership.Reply
 	NoteWatchLeases(member uint64, r ownership.Reply)

@@ -110,7 +110,7 @@ func appendReply(dst []byte, r ownership.Reply) []byte {
 }
 
 // parseOwnershipFrame reads a frame of any of these kinds. It returns a
-// *ownership.Announcement, a ownership.Request or a ownership.Reply, which does not refer to
+// *ownership.Announcement, an ownership.Request or an ownership.Reply, which does not refer to
 // data.
 func parseOwnershipFrame(data []byte) (frame any, err error) {
 	r := wire.Read(data)
