@@ -161,15 +161,19 @@ func (ms *mirrors) heedRevocation(u *upstream, tags []string) {
 	}
 }
 
-// passOnRefusals has the other members told, or the parent of a leaf.
-func (ms *mirrors) passOnRefusals(u *upstream, tags []string) {
-	var others []uint64
-	if ms.opts.Members != nil {
-		others = ms.opts.Members.Others()
-	} else if ms.opts.Parent != nil {
-		others = []uint64{0} // a parent has no id
+// whomToTell returns the ids of the other members. The parent of a leaf has none, and counts as 0.
+func (ms *mirrors) whomToTell() []uint64 {
+	switch {
+	case ms.opts.Members != nil:
+		return ms.opts.Members.Others()
+	case ms.opts.Parent != nil:
+		return []uint64{0}
 	}
-	for _, member := range others {
+	return nil
+}
+
+func (ms *mirrors) passOnRefusals(u *upstream, tags []string) {
+	for _, member := range ms.whomToTell() {
 		if to := (refusalsFor{member, u.Name}); ms.untold.add(to, tags) {
 			ms.spawn(func() { ms.tellOfRefusals(to) })
 		}
@@ -232,7 +236,7 @@ func (ms *mirrors) tellOfRefusals(to refusalsFor) {
 		if len(tags) == 0 {
 			return
 		}
-		if !ms.sendRefusals(to, strings.Join(tags, " ")) && slices.Contains(ms.opts.Members.Others(), to.member) {
+		if !ms.sendRefusals(to, strings.Join(tags, " ")) && slices.Contains(ms.whomToTell(), to.member) {
 			ms.untold.add(to, tags)
 		}
 		if retry.Sleep(ms.ctx, tellPause) != nil {
