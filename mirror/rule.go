@@ -55,11 +55,6 @@ func (r *Rule) TTLOf(status int) (time.Duration, bool) {
 	return ttl, ok
 }
 
-// InvalidatesSiblings reports whether a prefix of the rule depends on the URL of the write.
-func (r *Rule) InvalidatesSiblings() bool {
-	return slices.ContainsFunc(r.Invalidate, func(prefix string) bool { return strings.HasPrefix(prefix, sibling) })
-}
-
 // fromRoot returns a prefix of Rule.Invalidate for a write to a target.
 func fromRoot(prefix, target string) string {
 	name, relative := strings.CutPrefix(prefix, sibling)
