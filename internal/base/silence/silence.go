@@ -1,7 +1,7 @@
 // Package silence counts the wait for an upstream once, and not for each client.
 //
 // An upstream is silent from the start of the oldest call since which it has answered nothing. Whoever
-// has something else to turn to, such as a copy or a standby, counts its patience from then. Once that
+// has something else to turn to, such as a copy or a standby, counts its timeout from then. Once that
 // is over, each further call gets only a brief wait, and one answer ends the silence.
 //
 // The package reads no clock and starts no goroutine. Times are durations since any fixed moment.
