@@ -50,4 +50,17 @@
 // only for the networks that guests.go allows, so that the node is no open resolver. It
 // passes names that only Consul knows on to Options.Consul, unless Consul's answer could
 // show what a filter hides. Equal queries share one exchange.
+//
+// # Files
+//
+//	server.go, options.go              the server, TCP, settings and the timeout
+//	socket*.go                         UDP
+//	answer.go                          takes a query through its steps
+//	question.go, reply.go              the wire format; truncation
+//	name.go, spellings.go, view.go     what a name stands for; case; lists of services
+//	service.go                         looks a service up, and chooses the TTL
+//	instances.go, layout.go, alias.go  A, AAAA and SRV records, and how many; CNAME
+//	nodes.go, machine.go               names of machines
+//	forward*.go, guests.go             forwarding, its health, and who may use it
+//	count.go                           counts outcomes
 package dns

@@ -20,12 +20,12 @@
 // an origin need wait for it no longer than that. If nobody can send a missing record
 // any more, the member invalidates everything in its place.
 //
-// Records of the cache, called copies here, are not logged or replicated. Members
-// announce which registries they reach and watch, and package ownership chooses from that
-// one owner for each name. The others ask the owner, see [Node.Fetch]. A copy counts
-// as fetched just before the first invalidation that its sender had not logged, so it
-// cannot undo one. Lists of names, large bodies and the offers of responses to
-// their replicas travel on the same streams.
+// Records of the cache, called copies here, are not logged, and only the responses of
+// mirrors have replicas. Members announce which registries they reach and watch, and
+// package ownership chooses from that one owner for each name. The others ask the owner,
+// see [Node.Fetch]. A copy counts as fetched just before the first invalidation that its
+// sender had not logged, so it cannot undo one. Lists of names, large bodies and the
+// offers of responses to their replicas travel on the same streams.
 //
 // # The code
 //
@@ -33,15 +33,7 @@
 // function without clocks, sockets or disks, and its comment has the argument. This
 // package carries out its effects on the streams of package transport, the cache
 // ([Local]), the disk ([Log]) and the leaves ([Follower]). [Node] is what callers use.
-// The files of a part begin with its name:
-//
-//   - driver runs the protocol, and has all that only its goroutine uses.
-//   - dialer opens streams to members, and to the addresses in gossip.join. Only the
-//     latter may lead to nodes that are not members yet.
-//   - peers says who is at the other ends of streams, and members who belongs to the
-//     cluster. union, leave and expel change that when told to.
-//   - memberlist runs that library, and keyring rotates the keys of gossip.secret_file.
-//   - owners, copies, lists, bodies, replicas and calls are what members ask of each other.
+// Only the addresses in gossip.join may lead to nodes that are not members yet.
 //
 // Other goroutines send the driver events with Node.post, and functions with
 // Node.onDriver. It never waits for them, and for the disk only when a life
@@ -63,4 +55,22 @@
 // checkpoints. A checkpoint invalidates everything on a node that lacks one of its records. A disk
 // from before the oldest checkpoint makes all members do that once, because they cannot
 // tell its marks from records that they have missed.
+//
+// # Files
+//
+//	node.go, options.go, check.go                the Node, settings and their checks
+//	confirm.go, follower.go, journal.go          publishes and awaits invalidations; tells leaves; the log
+//	driver*.go                                   runs the protocol, with all that only its goroutine uses
+//	driver_synced.go, driver_advice*.go          says why a node is not synced; package protocol decides that
+//	driver_forget.go, driver_silence.go          forgets replaced and silent members
+//	dialer*.go, address.go, probe.go             dials members and gossip.join; this node's address
+//	streams.go, peers.go, members.go             streams, who is at their other ends, who is a member
+//	union.go, leave.go, expel.go                 joins two clusters, leaves, expels
+//	refusals.go, outdated.go                     nodes that are kept out, also for an old release
+//	memberlist*.go                               that library: failure detection, its timeouts, a second path
+//	keyring.go, driver_key.go                    rotates the keys of gossip.secret_file; the agreed key
+//	owners*.go                                   which member owns a name
+//	copies*.go, driver_copies*.go                asks an owner for a copy, with the timeouts
+//	lists*.go, bodies.go, replicas.go, calls.go  lists of names, large bodies, offers to replicas, other calls
+//	status*.go, delays.go                        members' states, faults, delays of invalidations
 package gossip

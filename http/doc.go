@@ -66,4 +66,29 @@
 // The tests hold a running node to docs/openapi.yaml, so a new route, parameter or error
 // belongs there too. TestALimitedTokenReadsNothingElse asks every route with a token that
 // may read only some names.
+//
+// # Files
+//
+//	routes.go, table.go, serve.go                      all routes; matching a path; the way of a request
+//	server.go, port.go, options.go, live.go            the two ports, settings and limits, what a reload changes
+//	conn*.go, tls.go, http2.go                         connections and their write timeout; certificates; HTTP/2
+//	call.go, param.go, body.go, name.go                a request, its parameters, JSON body and name
+//	lookup.go, list.go, batch.go, results*.go          lookups of one name, of all, and of a batch
+//	document.go, values.go, search*.go, tools.go       documents; writes of values; search for tools and skills
+//	write.go, headers.go, pieces.go                    the headers and bodies of answers
+//	wait.go, crowd.go, parked.go, queue.go             blocking queries
+//	watch*.go, stream*.go, audience.go, follow.go      watches, as server-sent events
+//	authorize.go, tokens.go, local_token.go, grant.go  tokens and scopes; how long a request may stay open
+//	access*.go, browser.go                             the same for other listeners; checks of Origin and Host
+//	reader.go, reader_*.go, filters.go, verdicts.go    applies filters and a token's rules to answers
+//	meter.go, judgement.go, turns.go                   the time limit of filter expressions and other long work
+//	faces*.go, forward.go, views.go                    the frontends for other protocols
+//	invalidate.go, refresh.go, selectors*.go           invalidation and refresh, their timeouts and selectors
+//	health.go                                          /healthz and /readyz
+//	inspect*.go, explanation*.go, coverage.go          status, entries, explanations, the outage forecast
+//	stats.go, outcome.go, history.go                   counts of requests
+//	busiest.go, readers.go                             who reads what
+//	admin.go, debug.go, dashboard.go, audit*.go        metrics, profiles, the dashboard, the audit log
+//	members.go, fleet.go, keyring.go, freeze.go        the admin routes of those names
+//	reload.go, rollout.go, plugin_debug.go             reloads; deploys and logs of plugins
 package http

@@ -68,4 +68,29 @@
 //	deploydetect  which change in the instances of an origin is a deploy
 //	linkscan      the links to files in the index of a package registry
 //	redirect      the port without TLS of mirrors that have domains
+//
+// # Files
+//
+//	name*.go                                    the cache key of a request, also by the user in a JWT
+//	unkeyed.go                                  the request headers that stay out of the cache key
+//	accept.go, selection.go, negotiation.go     Accept and Vary: which variant fits a request
+//	cookies.go, rewrite.go                      the cookies and query parameters that count; what a rule rewrites
+//	target.go, spelling.go, abbreviation.go     refused URLs, normal forms, names that are too long
+//	record.go                                   a response as a record; which statuses count as an outage (IsFailure)
+//	head.go, body.go, coding.go, content.go     its head, large body and gzip; reads with a body
+//	header.go, fields*.go                       hop-by-hop headers, dates and tags; lists of headers
+//	directives.go, validator.go                 Cache-Control and CDN-Cache-Control; ETag and Last-Modified
+//	options.go, rule*.go, patterns.go           settings, default timeout and limits; rules by path
+//	domains.go, sites.go, hosts.go, service.go  domains, base URLs, second hosts, service:// origins
+//	fallback_timeout.go, errorpage.go           the wait before a stale copy is served; the error page
+//	audience.go, website.go, ticket.go          who may get a response; web sites; private results
+//	stranger*.go, command*.go                   the public copy of a page; commands between nodes
+//	logins.go, refusal*.go, revocation.go       the node's login; 401 and 403; revoked credentials
+//	secret.go, provenance.go                    digests in place of secrets; a record's origin and settings
+//	selector.go, pending.go, witness.go         what a write invalidates, also after a crash or on a leaf
+//	purge*.go, implicit_purge*.go               PURGE and BAN; content that the origin no longer gives
+//	index*.go, replacer*.go, links_json.go      rewriting links in package indexes and JSON
+//	git*.go, manifest.go                        git and Git LFS; manifests of container images
+//	cache_directive.go, mark.go                 a handler's TTL, key and tags; headers that it has set
+//	passed.go                                   the response or error of a request that passes
 package mirror

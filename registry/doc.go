@@ -53,4 +53,22 @@
 // and the plugin host report to the meter what the headers of an answer say. An adapter
 // calls [Attest] itself only for an answer that it has kept or shared. The worst
 // evidence counts. In a watch, evidence holds for one round.
+//
+// # Files
+//
+//	record.go, instance.go, endpoint.go          a record, its instances, health and endpoints
+//	document*.go, metadata.go, weighting.go      its documents, metadata and weights
+//	key.go, key_any.go, glob*.go                 names and their length limit; patterns
+//	source.go, changes.go, write.go, feed.go     what an adapter or a feed implements
+//	error.go, data_error.go                      the errors of a source
+//	answer.go, query.go, filter.go, reads.go     the engine, queries, filters, a token's rules
+//	invalidation.go, generation.go, position.go  selectors and modes; what they cover
+//	epoch.go, clock.go, aged.go                  ids of nodes and epochs; the index; an answer's age
+//	codec*.go, decode.go, copy.go                the binary form, on disk and between nodes
+//	json*.go, parser*.go                         writes and parses JSON; the limit of instances
+//	fragments.go, pieces.go, hash.go, encode.go  an answer's JSON, its ETag and the content hash
+//	size*.go, compact.go, derived*.go            a record's memory; derived values
+//	status*.go, report.go, member.go, fleet.go   the JSON of the admin port
+//	explanation.go, coverage.go, freeze.go       more of it, as are plugin*.go, rollout.go and tokens.go
+//	units.go                                     sizes such as 256MiB
 package registry

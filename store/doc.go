@@ -63,6 +63,8 @@
 // large bodies count against the same limits, see [Store.ShareWith]. The scratch
 // file uses space that both leave, and ends with the process.
 //
+// The responses of mirrors leave a full disk in the order of package mirror/eviction.
+//
 // # Directories
 //
 // The data directory holds a lock and numbered directories, each with a Pebble
@@ -74,4 +76,20 @@
 // A shortage breaks no directory. Writes wait for room, and a directory that
 // cannot be written at the start is read meanwhile. One that dies of a shortage
 // all the same gets no note and no successor, so the next process opens it.
+//
+// # Files
+//
+//	store.go, options.go, stats.go           the Store, settings and default limits, status
+//	open*.go, directory*.go                  opens, locks and replaces a directory; the timeout of a start
+//	salvage*.go, contents.go                 reads what is left of a damaged one
+//	keys.go, values*.go                      the format on disk
+//	commit*.go, fsync_*.go                   batches of writes, the limit of their queue, fsync
+//	entries*.go                              reads, writes and scans entries; expiry; the Bloom filter
+//	invalidations.go, journal*.go, marks.go  the log of invalidations, epochs, marks
+//	node.go, notes.go                        the node's id, members, identities and notes
+//	sweep*.go                                expiry, eviction and compaction
+//	sweep_headroom.go, sweep_share.go        max_bytes and min_free; the share of large bodies
+//	sweep_shortage.go, filesystem*.go        a full disk, and inodes
+//	pebble*.go                               Pebble's options, failed writes, pace and metrics
+//	scratch*.go                              the scratch file
 package store

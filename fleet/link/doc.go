@@ -32,7 +32,21 @@
 // parent waits for the page of a site as long as that site answers at all. The files
 // roster_*.go feed package roster, which knows the leaves that are lost or refused.
 //
-// parent.go decides which leaves a parent takes, leaf_search.go which parent a leaf takes, and
-// leaf_move.go when it takes another.
 // The CA and the token identify the cluster, and view.go bounds what a leaf says of itself.
+//
+// # Files
+//
+//	options.go                                        the sections parent and leaves
+//	conn*.go, frames.go, handler.go                   frames, their size limits, lanes and compression
+//	stream.go, pipe.go                                gRPC and its windows; a connection in memory
+//	greeting.go, rights.go                            the greeting, its timeout, the limit of depth; a leaf's rights
+//	leaf.go, leaf_dial.go, leaf_target.go             a leaf, and how it dials, also through a proxy
+//	leaf_search.go, leaf_move.go                      which parent it takes, and when it takes another
+//	leaf_uplink.go, leaf_distance.go                  pings, the timeout of silence, the round trip
+//	leaf_errors.go, leaf_probe.go                     explains and probes failed connections
+//	parent.go, parent_session.go, parent_greeters.go  which leaves a parent takes; limits of connections
+//	parent_spread.go                                  balances leaves among parents
+//	leaf_token.go, parent_token.go                    rotates tokens
+//	view*.go, roster_*.go                             the view of the fleet; lost and refused leaves
+//	cluster_ids.go, files.go                          cluster IDs; files on disk
 package link

@@ -122,9 +122,15 @@
 //
 // # Files
 //
-// Events and effects are in event.go, and [Core.Step] is in core.go. The other
-// files begin with the name of their part: record (how records travel), checkpoint, peer
-// (streams), member (entering, leaving, expelling), synced, confirm and tally
-// (who has confirmed what), fence and goodbye (absent members), starved (nodes that
-// lack the processor), wire (the binary form of frames).
+//	core.go               Core.Step, and the timeouts and limits: reachWindow is how long a node stays synced
+//	event.go              events and effects
+//	frame.go, wire*.go    the protocol's version and frames; their binary form
+//	record*.go, epoch.go  how records are issued, spread and pulled
+//	checkpoint*.go        folds ended epochs
+//	peer*.go              streams to other nodes
+//	member*.go            entering, leaving, forgetting, expelling; forming a cluster
+//	synced.go             whether a node is synced, by the limits in core.go
+//	confirm.go, tally.go  levels of confirmation; who has confirmed what
+//	fence.go, goodbye.go  absent members
+//	starved.go            nodes that lack the processor
 package protocol

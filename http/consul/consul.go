@@ -1,16 +1,3 @@
-// Package consul is the face for clients of Consul's HTTP API, which find
-// services through this node as through a Consul agent. It has the parts of the
-// API that read services, their health, and the keys of each [KeyStore]. If there
-// is an [Upstream], that answers all other requests, and the face invalidates what
-// they change.
-//
-// An instance that comes from Consul is served as Consul described it, byte for
-// byte. From other registries, the face makes such a description.
-//
-// Consul's clients take an empty list for the truth, and some delete what it
-// lacks. So the face answers with status 500 and a reason if it cannot know, and for
-// keys with 424. A stale answer has the header X-Consul-LastContact with its age, for
-// which clients have a limit. Each answer has Age, as those from an agent's cache do.
 package consul
 
 import (

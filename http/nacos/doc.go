@@ -13,4 +13,17 @@
 //
 // Configurations are no records of the cache, because only their readers' credentials can
 // fetch them. Package kept has their last copies, and [call.keyOf] decides who gets one.
+//
+// # Files
+//
+//	server.go, options.go, places.go  the two ports, settings, namespaces and groups
+//	routes.go, requests.go, call.go   the HTTP routes, the gRPC requests, a checked request
+//	client*.go, handover.go           a gRPC connection and its send timeout; draining
+//	naming*.go, follower.go           services and instances; pushes to subscribers
+//	config*.go                        configurations, their cache key and renewal
+//	agent*.go, mcp*.go                agent cards and MCP servers
+//	login*.go                         logins, also while Nacos is down
+//	proxy*.go                         what Nacos answers: checks, and what a write invalidates
+//	link.go, upstream.go              a client's connection to Nacos; Nacos's addresses
+//	stats.go, tally.go                counters
 package nacos

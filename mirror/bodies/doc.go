@@ -24,4 +24,17 @@
 // no reference counts to lose in a crash. It also says which files may have lost their record, and an eviction
 // asks about those before it takes another, see [Store.Orphan] and [Store.Doubt]. Files are not synced: their checksums show what a power
 // cut has left of them.
+//
+// # Files
+//
+//	store.go, store_open.go         the Store, its options and open files
+//	store_documents.go              long documents of records as files
+//	store_evict.go, index.go        evicts files from a full disk, in the order of package eviction
+//	store_sweep.go, store_scrub.go  finds files at the start, removes unused ones, looks for damage
+//	store_memory.go, budget.go      the memory limit, its timeouts, and spilling to disk
+//	download.go, writer.go          begins a download, and runs it
+//	body.go                         a body's stage and bytes
+//	reader*.go                      follows a body, also beyond what was kept
+//	file.go, checks.go              the file format and its checksums; how long a check holds
+//	pages_*.go, system_*.go         the page cache and the limit of descriptors
 package bodies

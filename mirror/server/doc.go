@@ -38,4 +38,26 @@
 // For each header that a handler sets, the server notes whether the value is from the handler's settings or from the client's
 // credentials. Where the header's name alone would mislead the cache, a [mirror.Mark] travels beside it, and makes it a part of
 // the entry's name, a client's credential, or the handler's login.
+//
+// # Files
+//
+//	server*.go, port.go, handshake.go  a mirror's server, its listener, TLS
+//	conn.go, buffers.go, http2.go      a connection and its write timeout; HTTP/2
+//	request*.go                        parses the request line and headers; Host
+//	route*.go                          chooses the mirror for a request
+//	handle.go                          admits a request and chooses its way; start here
+//	name.go, headers.go, forwarded.go  the cache key; headers that defeat it; X-Forwarded-For
+//	read*.go, content.go               looks a read up, also with cookies, gzip or a body
+//	stored*.go, sendfile_*.go          sends a hit, from memory or a file
+//	condition.go, range.go             conditional requests (304) and Range (206)
+//	answer.go                          the mirror's own errors, and the error page
+//	pass.go, websocket.go, s3.go       requests that bypass the cache; WebSockets; signed reads
+//	write*.go, upload.go, spool.go     writes and what they invalidate; size and time limits of uploads
+//	purge*.go                          PURGE and BAN
+//	fallback*.go                       serves a stale copy in an outage or after a timeout
+//	stranger*.go                       the public copy of a web site's page
+//	login*.go, credential.go           clients' logins, challenges, refused credentials
+//	links*.go, manifest.go             rewrites links; completes the pull of an image
+//	handler*.go                        handlers and guards; handler.go lists them
+//	stats*.go, access.go               counters, the forecast and warnings; the access log
 package server

@@ -14,7 +14,20 @@
 //     configuration must keep its digests from one version to the next.
 //   - reload.go lists the keys that can change without a restart.
 //   - paths.go lists the keys that name files, and says where relative paths start.
-//   - idle.go and slips.go warn of keys without effect, and of values that are hardly meant.
-//   - settings.go maps keys to environment variables and --set, and print.go prints
-//     the effective configuration without its secrets.
+//
+// # Files
+//
+//	config.go, source*.go                          the sections and their defaults; loading; the flags for an origin
+//	settings.go                                    environment variables and --set
+//	registries.go, registry_types.go, feeds.go     the keys of all registries; the types of registries and feeds
+//	addresses.go                                   short forms of addresses
+//	mirrors*.go, domains.go, profiles.go           mirrors, their domains and profiles
+//	plugins*.go, handlers.go, projects.go          filters, handlers, bindings, plugins from source
+//	cluster.go, nodename.go                        members and leaves; the node's name
+//	access.go, certificates.go                     tokens and OIDC; files of certificates
+//	consul.go, nacos.go, history.go                the sections of those names
+//	secrets.go, references.go, print.go            secrets, ${env.NAME} and ${file.PATH}; printing without them
+//	paths*.go                                      keys that name files
+//	digests.go, reload.go                          keys that shape a record; keys that a reload can change
+//	idle.go, slips.go, patterns*.go, container.go  warnings, and patterns that match nothing
 package config

@@ -27,4 +27,20 @@
 //
 // A [Trial] and a [Fixture] run a module without a node, with recorded answers
 // of its registry. [Record] records these answers.
+//
+// # Files
+//
+//	adapter.go, set.go, generation.go, options.go  adapters, reloads, module instances, settings
+//	abi.go, hostfuncs.go, call.go                  the ABI and its size limits; host functions; a call
+//	lookup.go, expiry.go, age.go, order.go         a lookup, and its answer's expiry, age and order
+//	watch*.go, stream.go, poller.go, state.go      watches, polls and their time limit, streams
+//	pages*.go, throttle.go                         registries that give only all names at once
+//	http.go, transfer*.go                          a guest's HTTP requests
+//	outbound*.go, roots.go                         sends them, with secrets, logins and trusted CAs
+//	socket*.go, dns*.go                            sockets and DNS queries
+//	kv.go, keep.go                                 values that an adapter keeps
+//	outage.go, pause.go, pulse.go, silent.go       what counts as an outage; pauses; registries that hang
+//	compare.go, deploy.go, recheck.go              tries a new version
+//	fixture*.go, trial*.go, script*.go             tests without a node
+//	record*.go, tape*.go, log.go                   records fixtures; plugin logs
 package adapter

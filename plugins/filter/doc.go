@@ -63,4 +63,18 @@
 // filter on a node that has seen no request, such as a parent of leaves. There a name
 // counts if a plain request and one with made-up values get the same answer. A deploy
 // does without that guess if another member has seen requests.
+//
+// # Files
+//
+//	filter.go, chain*.go, options.go                 a filter, all filters in order, settings
+//	version.go, generation.go                        a module with one configuration
+//	question.go, verdict.go, weights.go, rewrite.go  asks the guest; its verdict, weights and rewritten documents
+//	attrs.go, key.go, memo.go                        a request's attributes; the cache key and cache of verdicts
+//	abi.go, frame.go, room.go                        the frame of a call, and its size limits
+//	instance.go, pool.go, queue.go, unused.go        module instances, and the wait for one
+//	failure.go, blame.go, garbage.go, breaker*.go    on_failure; whose fault a failure is; circuit breakers
+//	survey.go                                        lists of many names
+//	compare.go, sample.go, deploy.go, recheck.go     tries a new version
+//	handler*.go                                      handlers in the chain, and their trials
+//	fixture*.go, trial.go, replay.go                 tests without a node; fixtures of failed calls
 package filter

@@ -1,5 +1,5 @@
-// Package guest loads and runs WebAssembly modules, for filters and adapters
-// alike. The names and numbers of the ABI are in abi.go.
+// Package guest loads and runs WebAssembly modules, for filters, handlers and
+// adapters. The names and numbers of the ABI are in abi.go.
 //
 //   - A [Module] is a binary that was checked, with its [Manifest]. It comes from
 //     a file, or is built into the program: see [Source].
@@ -23,4 +23,19 @@
 //
 // A new version of a plugin is first tried on records that the node holds.
 // comparison.go decides when it is refused.
+//
+// # Files
+//
+//	abi.go, interface.go, hostfuncs.go          the ABI; checks of imports and exports; host functions
+//	wasi*.go                                    WASI
+//	source.go, load.go, download.go, script.go  finds, loads and downloads modules and JavaScript
+//	manifest*.go, settings.go, options.go       the manifest; a plugin's configuration; the section plugins
+//	signature*.go, pack.go                      signs, verifies and packs
+//	cache.go, compile.go, engine.go             compiles with wazero, and keeps machine code
+//	module.go, program.go, instance.go          the types of those names
+//	budget.go, step.go, pacer.go                the limits of fuel and time; the share of the processor
+//	memory*.go, cleanup.go, unused.go           the memory limit; garbage; idle instances
+//	failure*.go, words.go, tail.go, stats.go    failures, plugin logs, counters
+//	comparison*.go, refusal.go, last.go         refuses a new version, and falls back to the last one
+//	fixture.go, replay.go                       results of tests; failed calls as fixtures
 package guest
