@@ -82,7 +82,7 @@
 //	store.go, options.go, stats.go           the Store, settings and default limits, status
 //	open*.go, directory*.go                  opens, locks and replaces a directory; the timeout of a start
 //	salvage*.go, contents.go                 reads what is left of a damaged one
-//	keys.go, values*.go                      the format on disk
+//	keys.go, values*.go                      the format on disk; registry/codec*.go encode the records and invalidations in it
 //	commit*.go, fsync_*.go                   batches of writes, the limit of their queue, fsync
 //	entries*.go                              reads, writes and scans entries; expiry; the Bloom filter
 //	invalidations.go, journal*.go, marks.go  the log of invalidations, epochs, marks

@@ -17,7 +17,7 @@
 //
 // # Files
 //
-//	config.go, source*.go                          the sections and their defaults; loading; the flags for an origin
+//	config.go, source*.go                          the sections; loading; the flags for an origin. A part's defaults are in its own options.go
 //	settings.go                                    environment variables and --set
 //	registries.go, registry_types.go, feeds.go     the keys of all registries; the types of registries and feeds
 //	addresses.go                                   short forms of addresses
