@@ -11,7 +11,7 @@ replace github.com/edgecache/edgecache => ../../
 exclude github.com/micro/protoc-gen-micro v1.0.0
 
 require (
-	github.com/edgecache/edgecache v0.0.0-20261228115454-019b8db889d1
+	github.com/edgecache/edgecache v0.0.0-20270105170658-26b54c783738
 	github.com/micro/go-micro v1.18.0
 	go.uber.org/goleak v1.3.0
 )
