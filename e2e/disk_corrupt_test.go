@@ -6,10 +6,8 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/edgecache/edgecache/internal/testkit"
 )
@@ -184,19 +182,6 @@ func keptAside(t *testing.T, n *node, broken string) {
 	}
 }
 
-// awaitTables waits until the tables of a directory have not changed for a second. A compaction that is under way
-// would replace those that a test damages.
-func awaitTables(t *testing.T, dir string) {
-	var was []string
-	var since time.Time
-	testkit.Until(t, "no compaction", func() bool {
-		if is := files(t, dir, "*.sst"); !slices.Equal(is, was) {
-			was, since = is, time.Now()
-		}
-		return time.Since(since) > time.Second
-	})
-}
-
 // A node may find out only while it reads from a directory in use that the
 // directory is damaged.
 func TestADirectoryThatIsDamagedWhileInUse(t *testing.T) {
@@ -216,8 +201,8 @@ func TestADirectoryThatIsDamagedWhileInUse(t *testing.T) {
 		t.Run(damage.name, func(t *testing.T) {
 			t.Parallel()
 			l := newLedger(t)
-			l.padding = 16 << 10
-			// Most entries have to be read from disk, and no first load brings their blocks into Pebble's cache.
+			// Soon after a start, the sweep reads all entries into Pebble's cache of 48 MiB, which would hide the damage if they fitted.
+			l.padding = 96 << 10
 			n := start(t, l.ledgers(), "--set", "cache.memory=1MiB", "--set", "registries.left.warm=[l-other]")
 			name := func(i int) string { return fmt.Sprintf("l-%d", i) }
 			for i := range entries {
@@ -232,7 +217,6 @@ func TestADirectoryThatIsDamagedWhileInUse(t *testing.T) {
 			n.invalidates(object{"prefixes": []string{"l-1"}, "mode": "hard"})
 			dir := dirs(t, n.dataDir())[0]
 			l.down()
-			awaitTables(t, dir)
 			for _, table := range files(t, dir, "*.sst") {
 				damage.do(t, table)
 			}
