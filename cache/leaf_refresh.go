@@ -203,6 +203,7 @@ func (c *Cache) Pushed(a ask.Answer) {
 		return
 	}
 	var out outcome
+	r = r.unlessCut(u, c.mem.peek(a.Key).record())
 	usable := r.err == nil && !u.lacksBody(r.rec) // a body crosses the link only if a client wants it
 	c.order.Lock()
 	held := c.mem.peek(a.Key)

@@ -186,7 +186,7 @@ func (m *mirrorMode) fetch(ctx context.Context, f *flight, h holding) (r reply, 
 	} else {
 		r, asOf = m.route.fetch(ctx, f, h)
 	}
-	if r.copied && r.rec != nil && f.offer == nil { // see also httpLookup.fetchFromPeer
+	if r = r.unlessCut(f.up, h.have); r.copied && r.rec != nil && f.offer == nil { // see also httpLookup.fetchFromPeer
 		r.surplus = m.replicator.lacksRoomFor(r.rec)
 	}
 	download, err := m.holdBody(ctx, f.up, r.record(h.have), &r)

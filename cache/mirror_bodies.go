@@ -89,7 +89,17 @@ func (ms *mirrors) awaitBody(ctx context.Context, u *upstream, r reply, have *re
 		r.rec, r.unchanged = withDocument(rec, document), false
 		r.hash = r.rec.Hash()
 	}
-	return r
+	return r.unlessCut(u, have)
+}
+
+var errCutCopy = errors.New("the body of another node's copy ends in the middle")
+
+// unlessCut returns a failure in place of a copy that must not replace held, see [mirror.IsCutSuccessor].
+func (r *reply) unlessCut(u *upstream, held *registry.Record) reply {
+	if r.copied && u.can.Exact && mirror.IsCutSuccessor(r.rec, held) {
+		return r.broken(u, errCutCopy, r.received)
+	}
+	return *r
 }
 
 func unsealed(rec *registry.Record) *registry.Record { return mirror.WithBody(rec, mirror.BodyOf(rec)) }

@@ -71,6 +71,9 @@ func (o *httpOrigin) Lookup(ctx context.Context, name string, have *registry.Rec
 	if name == privatePage {
 		header.Set("Cache-Control", "max-age=0, private")
 	}
+	if strings.HasPrefix(s.body, "\x1f\x8b") {
+		header.Set("Content-Encoding", "gzip")
+	}
 	mirror.MarkSlow(header, s.takes, have, false)
 	if s.only != "" {
 		new(mirror.Options).MarkAudience(header, s.only, nil)

@@ -321,6 +321,9 @@ func (t *taking) download(ctx context.Context, r *reply) (*bodies.Download, erro
 func (t *taking) store(ctx context.Context, r reply, asOf registry.Position) placement.Reply {
 	u, found := t.up, t.find(t.up, t.key)
 	lostBody := u.lacksBody(found.record())
+	if r = r.unlessCut(u, found.record()); r.err != nil && r.err.Err == errCutCopy {
+		return placement.Declined
+	}
 	t.order.Lock()
 	held := t.mem.peek(t.key)
 	if lostBody {

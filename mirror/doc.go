@@ -78,6 +78,7 @@
 //	target.go, spelling.go, abbreviation.go     refused URLs, normal forms, names that are too long
 //	record.go                                   a response as a record; which statuses count as an outage (IsFailure)
 //	head.go, body.go, coding.go, content.go     its head, large body and gzip; reads with a body
+//	gzip.go                                     finds gzip that was cut short
 //	header.go, fields*.go                       hop-by-hop headers, dates and tags; lists of headers
 //	directives.go, validator.go                 Cache-Control and CDN-Cache-Control; ETag and Last-Modified
 //	options.go, rule*.go, patterns.go           settings, default timeout and limits; rules by path

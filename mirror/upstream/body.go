@@ -85,7 +85,7 @@ func isJSON(h http.Header) bool {
 func provesWhole(body io.Reader, packed bool) error {
 	prove := isOneJSON
 	if packed {
-		prove = unpacks
+		prove = mirror.Unpacks
 	}
 	switch whole, err := prove(body); {
 	case err != nil:
@@ -104,29 +104,6 @@ func isOneJSON(body io.Reader) (bool, error) {
 		return false, err
 	}
 	return err == nil && values.Decode(new(json.RawMessage)) == io.EOF, nil
-}
-
-// isCutGzip reports whether a body begins as gzip, and ends too early.
-func isCutGzip(body *io.SectionReader) bool {
-	var magic [2]byte
-	if _, err := body.ReadAt(magic[:], 0); err != nil || magic != [2]byte{0x1f, 0x8b} {
-		return false
-	}
-	_, err := unpacks(body)
-	return errors.Is(err, io.ErrUnexpectedEOF)
-}
-
-// unpacks reports whether gzip unpacks to its end. It gives up on a very large result.
-func unpacks(body io.Reader) (bool, error) {
-	const mostUnpacked = 256 << 20
-	z, err := gzip.NewReader(body)
-	if err != nil {
-		return false, err
-	}
-	if _, err = io.CopyN(io.Discard, z, mostUnpacked); err == io.EOF {
-		return true, nil
-	}
-	return false, err
 }
 
 // peek returns the unpacked body of a response if that has at most so many bytes. The response keeps its body.

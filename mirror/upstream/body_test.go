@@ -3,6 +3,7 @@ package upstream_test
 import (
 	"bytes"
 	"compress/gzip"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"net/http"
@@ -123,5 +124,46 @@ func TestABodyThatCameWithItsHeadIsCheckedLikeAnyOther(t *testing.T) {
 	}
 	if got := lookUp(packed.String() + "a"); got.head.Why != mirror.ReasonSize || got.ownBody() != "200 "+packed.String()+"a" {
 		t.Errorf("above max_body: %+v", got)
+	}
+}
+
+// cutGzip returns a packed body of this size that ends too early, and whose last four bytes say this length.
+func cutGzip(size, length int) string {
+	var packed bytes.Buffer
+	z, _ := gzip.NewWriterLevel(&packed, gzip.NoCompression)
+	z.Write(make([]byte, 2*size))
+	z.Close()
+	return string(binary.LittleEndian.AppendUint32(packed.Bytes()[:size-4], uint32(length)))
+}
+
+func TestOnlyANewShortPageThatEndsWithALikelyLengthIsNotUnpacked(t *testing.T) {
+	const size, most = 30_000, 128 << 10
+	r := newRig(t, nil)
+	r.answer(200, "Vary: Accept-Language", "good")
+	good, variant := r.lookup("a#", "", nil).rec, r.lookup("a#", "Accept-Language: de", nil).rec
+	sized := func(body string) string { return fmt.Sprintf("Content-Length: %d\r\n\r\n%s", len(body), body) }
+	likely := cutGzip(size, 4*size)
+	for name, c := range map[string]struct {
+		rest   string
+		have   *registry.Record
+		stored bool
+	}{
+		"new":                  {sized(likely), nil, true},
+		"in chunks":            {fmt.Sprintf("Transfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", size, likely), nil, true},
+		"with its head":        {sized(cutGzip(100, 400)), nil, true},
+		"the longest":          {sized(cutGzip(most, 16*most)), nil, true},
+		"after a marker":       {sized(likely), mirror.HitForPass("a#", mirror.ReasonPrivate), true},
+		"too long":             {sized(cutGzip(most+1, 4*most)), nil, false},
+		"a low length":         {sized(cutGzip(size, size-1)), nil, false},
+		"a high length":        {sized(cutGzip(size, 16*size+1)), nil, false},
+		"without a length":     {sized(likely[:3]), nil, false},
+		"unframed":             {"\r\n" + likely, nil, false},
+		"after a body":         {sized(likely), good, false},
+		"after another's body": {sized(likely), variant, false},
+	} {
+		r.answerRaw("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Encoding: gzip\r\n" + c.rest)
+		if got := r.lookup("a#", "", c.have); (got.err == nil) != c.stored || (got.head.Status == 200) != c.stored {
+			t.Errorf("%s: got status %d and %v", name, got.head.Status, got.err)
+		}
 	}
 }

@@ -35,6 +35,7 @@ type fetch struct {
 	bodies      *bodies.Store // nil: the caller is no cache, and can take only a body in a record
 	began       time.Time
 	status      int  // by which a failure is judged, once the response has come
+	replaces    bool // the cache has a response under the name, even if that cannot be held
 	conditional bool // the request asks whether held is still current
 	seenBefore  bool // the response is the held one once more
 	stranger    bool // see [mirror.Options.AppendStranger]

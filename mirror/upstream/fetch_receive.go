@@ -110,10 +110,9 @@ func (f *fetch) checkOf(resp *http.Response) func(*io.SectionReader) error {
 	case !packed:
 		return nil
 	}
-	// A proxy in front of the origin may have framed a body that broke off, and most
-	// clients take half of gzip for all of it.
 	return func(body *io.SectionReader) error {
-		if !f.holds(body) && isCutGzip(body) {
+		trusted := !f.replaces && mirror.SeemsWholeGzip(body) || f.holds(body)
+		if !trusted && mirror.IsCutGzip(body) {
 			return errCut
 		}
 		return nil

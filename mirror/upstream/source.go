@@ -134,7 +134,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	if err != nil {
 		return nil, &registry.UpstreamError{Registry: s.options.Name, Harmless: true, NameOnly: true, Err: err}
 	}
-	if have != nil {
+	if f.replaces = mirror.IsResponse(have); f.replaces {
 		head := f.options.Head(have)
 		if readable := head.Body.ID == "" || f.bodies != nil; head.Status != 0 && readable && head.Selected(f.ticket.Fields()) {
 			f.held, f.heldHead = have, head
