@@ -126,8 +126,21 @@ func (r *Reply) Response() *http.Response {
 	return r.resp
 }
 
+// CopyHeader copies the header into an empty map. Unlike [Reply.Response], it leaves a list as it is.
+func (r *Reply) CopyHeader(into http.Header) {
+	if r.IsList() {
+		addFields(into, r.fields)
+	} else {
+		maps.Copy(into, r.resp.Header)
+	}
+}
+
 func headerOf(fields []headers.Field) http.Header {
-	h, values := make(http.Header, len(fields)), make([]string, len(fields))
+	return addFields(make(http.Header, len(fields)), fields)
+}
+
+func addFields(h http.Header, fields []headers.Field) http.Header {
+	values := make([]string, len(fields))
 	for i, f := range fields {
 		if earlier := h[f.Name]; earlier != nil {
 			h[f.Name] = append(earlier, f.Value)
