@@ -48,7 +48,7 @@ func (o *Options) HasStranger() bool {
 func (o *Options) AppendStranger(dst, visitor Fields) (_ Fields, ok bool) {
 	for _, f := range visitor {
 		switch {
-		case ofLinks[f.Name]:
+		case IsOfLinks(f.Name):
 			dst = append(dst, f)
 		case !IsHeader(f), slices.Contains(o.Vary, f.Name) && !strings.HasPrefix(f.Name, "Accept"):
 			return dst, false
@@ -104,7 +104,7 @@ func (h Fields) AreScripts() bool {
 }
 
 // IsOfLinks reports whether the stranger sends a visitor's header with this name too.
-func IsOfLinks(name string) bool { return ofLinks[name] }
+func IsOfLinks(name string) bool { return traitsOf(name, traitOfLinks) != 0 }
 
 // AreStrangers reports whether the fields are from [Options.AppendStranger].
 func (h Fields) AreStrangers() bool { return h.Marked(markStranger, "") }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"github.com/edgecache/edgecache/mirror/variant"
@@ -76,8 +77,12 @@ func versionIn(rec *registry.Record) (version int, likeness variant.Likeness) {
 	if rec == nil {
 		return 0, variant.LikeNobodys
 	}
-	if text, marked := rec.Metadata.Get(versionKey); marked {
-		_, _ = fmt.Sscan(text, &version, &likeness) // what cannot be read stays 0
+	text, marked := rec.Metadata.Get(versionKey)
+	if !marked {
+		return 0, variant.LikeNobodys
 	}
-	return version, likeness
+	first, second, _ := strings.Cut(text, " ")
+	version, _ = strconv.Atoi(first) // what cannot be read stays 0
+	like, _ := strconv.Atoi(second)
+	return version, variant.Likeness(like)
 }
