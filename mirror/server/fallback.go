@@ -25,14 +25,12 @@ func (c *conn) passOrFallBack(why mirror.Reason) error {
 	if err != nil {
 		return err
 	}
-	defer release()
-	exchange, abort := context.WithCancel(allowed)
-	defer abort()
-	c.setup.shared.Pace(exchange, c.guest.ClientIP(), false)
-	request := c.passed() // from here on, only the timer reads the request
-	stop := c.watchSilence(allowed, why == reasonCredentials, abort)
-	resp, err := c.sendOrTry(exchange, request)
-	stale := stop()
+	c.setup.shared.Pace(allowed, c.guest.ClientIP(), false)
+	request := c.passed() // from here on, only the watch reads the request
+	watch := c.watchSilence(allowed, release, why == reasonCredentials)
+	defer watch.release()
+	resp, err := c.sendOrTry(allowed, request)
+	stale := watch.stop()
 	if err == nil {
 		defer resp.Body().Close()
 	}

@@ -53,48 +53,92 @@ func (s *siteSilence) isConfirmed(length time.Duration) bool {
 // A passWait is the wait of a request for which a copy may stand in. Its times are those of the cache.
 type passWait struct {
 	meter *silence.Meter
-	now   func() time.Duration
+	clock interface{ Time() time.Duration }
 	began time.Duration
 }
 
 // sleep returns true when the wait is over, or false if ctx ends first.
 func (w passWait) sleep(ctx context.Context, timeout, usual time.Duration) bool {
 	for {
-		pause := w.meter.Next(w.now(), silence.Wait{Began: w.began, Timeout: timeout, Brief: silence.Brief(usual)})
+		pause := w.meter.Next(w.clock.Time(), silence.Wait{Began: w.began, Timeout: timeout, Brief: silence.Brief(usual)})
 		if pause == 0 || retry.Sleep(ctx, pause) != nil {
 			return ctx.Err() == nil
 		}
 	}
 }
 
-// watchSilence calls abort once the timeout for a copy is over. stop then returns that copy.
-func (c *conn) watchSilence(ctx context.Context, ofUser bool, abort func()) (stop func() *registry.Answer) {
+// A silenceWatch gives up a request for a copy once the timeout for that is over. Nearly all answers come
+// within [headStart], so until then it is only a timer.
+type silenceWatch struct {
+	passWait
+	allowed context.Context // see [conn.hold]
+	call    silence.Call
+	counts  bool
+	timer   *time.Timer
+
+	searching sync.WaitGroup
+	stale     *registry.Answer // the result of the search
+
+	mu        sync.Mutex // protects the fields below
+	stopped   bool
+	endSearch func() // nil: none has begun
+	endHold   func() // nil: it has been called
+}
+
+// watchSilence takes over the results of [conn.hold], and gives a request up by releasing that. The caller must call stop, and at last release.
+func (c *conn) watchSilence(allowed context.Context, release func(), ofUser bool) *silenceWatch {
 	cache := c.setup.cache
-	w := passWait{meter: cache.Silence(c.setup.Name), now: cache.Time, began: cache.Time()}
+	w := &silenceWatch{passWait: passWait{cache.Silence(c.setup.Name), cache, cache.Time()}, allowed: allowed, endHold: release}
 	// An aborted request cannot show that the origin is back. If those that wait only briefly kept the
 	// silence from lapsing, an origin that has come back slower would never be heard again. So in a
 	// silence only the tries count, see [conn.sendOrTry].
-	counts := w.meter.Length(w.began) < silence.DefaultTimeout
-	call := w.meter.Begin(w.began)
-	waiting, cancel := context.WithCancel(ctx)
-	result := make(chan *registry.Answer, 1)
-	timer := time.AfterFunc(headStart, func() {
-		defer close(result)
-		if stale := c.awaitCopy(waiting, ofUser, w); stale != nil {
-			abort()
-			result <- stale
+	w.counts = w.meter.Length(w.began) < silence.DefaultTimeout
+	w.call = w.meter.Begin(w.began)
+	w.searching.Add(1)
+	w.timer = time.AfterFunc(headStart, func() {
+		defer w.searching.Done()
+		if w.stale = c.awaitCopy(w.beginSearch(), ofUser, w.passWait); w.stale != nil {
+			w.release()
 		}
 	})
-	return func() (stale *registry.Answer) {
-		if cancel(); !timer.Stop() {
-			stale = <-result
-		}
-		if counts && (stale != nil || ctx.Err() != nil) {
-			w.meter.Unanswered(w.now(), call)
-		} else {
-			w.meter.Forget(call)
-		}
-		return stale
+	return w
+}
+
+// beginSearch returns a context that stop ends.
+func (w *silenceWatch) beginSearch() (ctx context.Context) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if ctx, w.endSearch = context.WithCancel(w.allowed); w.stopped {
+		w.endSearch()
+	}
+	return ctx
+}
+
+// stop returns the copy for which the request was given up, or nil.
+func (w *silenceWatch) stop() *registry.Answer {
+	w.mu.Lock()
+	if w.stopped = true; w.endSearch != nil {
+		w.endSearch()
+	}
+	w.mu.Unlock()
+	if w.timer.Stop() {
+		w.searching.Done()
+	}
+	if w.searching.Wait(); w.counts && w.allowed.Err() != nil {
+		w.meter.Unanswered(w.clock.Time(), w.call)
+	} else {
+		w.meter.Forget(w.call)
+	}
+	return w.stale
+}
+
+// release ends the hold, and with it the exchange, unless it has done so before.
+func (w *silenceWatch) release() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.endHold != nil {
+		w.endHold()
+		w.endHold = nil
 	}
 }
 
@@ -102,7 +146,7 @@ func (c *conn) watchSilence(ctx context.Context, ofUser bool, abort func()) (sto
 // ofUser says that the client waits for a page of its own, for which the public one may stand in.
 func (c *conn) awaitCopy(ctx context.Context, ofUser bool, w passWait) (stale *registry.Answer) {
 	s, isSite := c.server, c.setup.Website && !c.query.Private
-	if isSite && s.silence.isConfirmed(w.meter.Length(w.now())) {
+	if isSite && s.silence.isConfirmed(w.meter.Length(w.clock.Time())) {
 		if stale = c.staleIfError(ctx, mirror.ToFallBack); stale != nil {
 			s.tryBehind(c.makerOf(stale))
 			return stale
