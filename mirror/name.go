@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"unsafe"
 
 	"golang.org/x/net/http/httpguts"
 
@@ -52,13 +53,22 @@ func (o *Options) AppendName(dst []byte, target string, h Fields) []byte {
 
 // NameOf returns the whole name of a request without a credential, or "" if it can have none. It sorts h.
 func (o *Options) NameOf(target string, h Fields) string {
-	name := string(o.AppendDigest(o.AppendName(make([]byte, 0, 256), target, h), h))
-	switch fits, hasSecret := registry.CheckName(name) == nil, HasSecret(target); {
-	case hasSecret && fits && !o.PlainSecrets, !hasSecret && !fits:
-		name = string(o.AppendDigest(o.AppendName(nil, Abbreviated(target), h), h))
+	return string(o.NameInto(make([]byte, 0, 256), target, h))
+}
+
+// NameInto is [Options.NameOf] that overwrites a buffer. For a usual target it allocates only to grow that.
+func (o *Options) NameInto(buffer []byte, target string, h Fields) []byte {
+	isValid := func(name []byte) bool {
+		return registry.CheckName(unsafe.String(unsafe.SliceData(name), len(name))) == nil
 	}
-	if registry.CheckName(name) != nil {
-		return ""
+	name := o.AppendDigest(o.AppendName(buffer[:0], target, h), h)
+	fits := isValid(name)
+	if hasSecret := HasSecret(target); hasSecret && fits && !o.PlainSecrets || !hasSecret && !fits {
+		name = o.AppendDigest(o.AppendName(name[:0], Abbreviated(target), h), h)
+		fits = isValid(name)
+	}
+	if !fits {
+		return name[:0]
 	}
 	return name
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"io"
+	"net/http"
 	"sync"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
@@ -21,7 +22,8 @@ type buffers struct {
 	in         *bufio.Reader // nil: no connection has read with them yet
 	grown      bool          // they have held a large head
 	shownToken []byte        // for the fetches of a handler
-	strangers  mirror.Fields // see [conn.stranger]
+	strangers  strangersRoom
+	relayed    http.Header   // see [conn.relayHeeded]; nil: it has never been needed
 	naming     mirror.Fields // see [conn.namingFields]
 }
 

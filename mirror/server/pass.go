@@ -155,9 +155,15 @@ func (c *conn) relay(resp *outbound.Reply, cacheStatus string) {
 func (c *conn) relayHeeded(resp *outbound.Reply, cacheStatus string) {
 	var sum *bodySum
 	if c.setup.Website {
-		if v := c.viewOf(resp.Response()); v != nil {
+		if c.relayed == nil {
+			c.relayed = http.Header{}
+		}
+		resp.CopyHeader(c.relayed) // the stranger compares what the origin has sent, before any edit
+		defer clear(c.relayed)
+		head := &http.Response{StatusCode: resp.StatusCode, ContentLength: resp.ContentLength, Header: c.relayed}
+		if v, ok := c.viewOf(head); ok {
 			sum = v.body
-			defer c.noteView(v, resp.Response())
+			defer c.noteView(&v, head)
 		}
 	}
 	c.endless.Store(isEventStream(resp))

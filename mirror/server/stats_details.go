@@ -323,7 +323,7 @@ func (c *conn) describeStrangersCopy(d *traffic.Details) {
 	s := c.server
 	if name, whyNone := c.strangersCopy(); name != "" {
 		// The request may want another format than this node's copy has, or a fragment of it.
-		if held := c.stranger().held(s.base); !held.isResponse() || c.setup.FitOfStrangers(c.request.fields, held.Record) != variant.FitNone {
+		if held := c.heldForStranger(name); !held.isResponse() || c.setup.FitOfStrangers(c.request.fields, held.Record) != variant.FitNone {
 			d.StrangersCopy, d.WhyNoCopy = name, func() string { return s.stranger.Lack(s.digest(name)) }
 		}
 	} else if whyNone != "" && c.request.asksForPage() {

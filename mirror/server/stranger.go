@@ -32,25 +32,44 @@ func (s *setup) newAnonymousRequest(target string, fields mirror.Fields) *anonym
 	return in
 }
 
+// strangersRoom lets a read find the stranger's copy without making the stranger's request, which few reads need.
+type strangersRoom struct {
+	fields mirror.Fields
+	name   []byte
+	query  registry.Query
+}
+
+// nameStranger returns the name of the stranger's request for the URL of the present read, or "". It leaves the
+// headers in c.strangers.fields. Both alias the connection's buffers, and are valid until the next call.
+func (c *conn) nameStranger() string {
+	if !c.setup.hasStranger || c.handlerChooses() {
+		return ""
+	}
+	room, ok := &c.strangers, false
+	if room.fields, ok = c.setup.AppendStranger(room.fields[:0], c.request.fields); !ok {
+		return ""
+	}
+	room.name = c.setup.NameInto(room.name, c.request.target, room.fields)
+	return asString(room.name)
+}
+
+// heldForStranger is [anonymousRequest.held] for a result of [conn.nameStranger].
+func (c *conn) heldForStranger(name string) found {
+	c.strangers.query = c.setup.queryAside(name)
+	return c.setup.held(c.server.base, &c.strangers.query)
+}
+
 // stranger returns the stranger's request for the URL of the present read, or nil.
 func (c *conn) stranger() *anonymousRequest {
-	var ok bool
-	if c.strangers, ok = c.appendStranger(c.strangers[:0]); !ok {
+	name := c.nameStranger()
+	if name == "" {
 		return nil
 	}
-	in := c.setup.newAnonymousRequest(c.request.target, c.strangers)
-	if in != nil && c.inner != nil && c.inner.asker.server == c.server {
+	in := &anonymousRequest{setup: c.setup, name: strings.Clone(name), target: strings.Clone(c.request.target), fields: c.strangers.fields.Clone()}
+	if c.inner != nil && c.inner.asker.server == c.server {
 		in.fetcher = c.inner.asker.handler
 	}
 	return in
-}
-
-// appendStranger is [mirror.Options.AppendStranger] for the present read.
-func (c *conn) appendStranger(dst mirror.Fields) (_ mirror.Fields, ok bool) {
-	if !c.setup.hasStranger || c.handlerChooses() {
-		return dst, false
-	}
-	return c.setup.AppendStranger(dst, c.request.fields)
 }
 
 // handlerChooses reports whether a handler has set a header that counts. There is no stranger then, since
@@ -67,22 +86,30 @@ func (c *conn) handlerChooses() bool {
 
 // anonymous returns the present read without its credentials, or nil.
 func (c *conn) anonymous() *anonymousRequest {
-	return c.setup.newAnonymousRequest(c.request.target, slices.DeleteFunc(c.fieldsForOrigin(), func(f mirror.Field) bool { return c.setup.RoleOf(f) == mirror.RoleCredential }))
+	isCredential := func(f mirror.Field) bool { return c.setup.RoleOf(f) == mirror.RoleCredential }
+	return c.setup.newAnonymousRequest(c.request.target, slices.DeleteFunc(c.selectingFields(c.guest), isCredential))
 }
 
-func (in *anonymousRequest) query() *registry.Query {
-	return &registry.Query{Registry: in.setup.Name, Kind: registry.KindResponse, Name: in.name, MaxAge: -1, Timeout: in.setup.Timeout, Aside: true}
+// queryAside returns a query that does not count as a client's.
+func (s *setup) queryAside(name string) registry.Query {
+	return registry.Query{Registry: s.Name, Kind: registry.KindResponse, Name: name, MaxAge: -1, Timeout: s.Timeout, Aside: true}
 }
+
+// held returns what this node has stored. It changes q.
+func (s *setup) held(ctx context.Context, q *registry.Query) (got found) {
+	q.OnlyCached, q.Tentative, q.Timeout = true, true, peekTimeout
+	got.Answer, got.err = s.cache.Lookup(ctx, q)
+	return got
+}
+
+func (in *anonymousRequest) query() *registry.Query { return new(in.setup.queryAside(in.name)) }
 
 // held returns what this node has stored. in may be nil.
-func (in *anonymousRequest) held(ctx context.Context) (got found) {
+func (in *anonymousRequest) held(ctx context.Context) found {
 	if in == nil {
 		return found{err: registry.ErrNotFound}
 	}
-	q := in.query()
-	q.OnlyCached, q.Tentative, q.Timeout = true, true, peekTimeout
-	got.Answer, got.err = in.setup.cache.Lookup(ctx, q)
-	return got
+	return in.setup.held(ctx, in.query())
 }
 
 // run makes a lookup. With anew, it takes no fresh response.
@@ -132,19 +159,25 @@ func (c *conn) isVisit() bool {
 	return c.setup.otherCredential(r.fields) == "" && !c.setup.Rule(r.target).Pass
 }
 
+// passesForCookie reports whether the present read passes although [conn.namePublicCopy] has named it. On
+// a mirror with a stranger, such a read is a visit.
+func (c *conn) passesForCookie() bool {
+	return c.setup.Website && c.counted.Reason == string(reasonCredentials) && c.query.Name != ""
+}
+
 // strangersCopy tells the forecast the name that an outage would look up, or else why there is none.
 func (c *conn) strangersCopy() (name, whyNone string) {
-	switch o, in := c.setup, c.stranger(); {
+	switch o, name := c.setup, c.nameStranger(); {
 	case !o.FetchAsStranger:
 		return "", "fetch_as_stranger is off"
 	case !o.hasStranger:
 		return "", "the mirror is strict or lends a credential to the origin, so the node is no stranger"
-	case in == nil:
+	case name == "":
 		return "", "a handler or a header in vary chooses the response, so no stranger gets it"
 	case !c.isVisit():
 		return "", ""
 	default:
-		return in.name, ""
+		return strings.Clone(name), ""
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"strings"
 
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
@@ -26,12 +25,18 @@ type publicURL struct {
 func (p *publicURL) view(held *found) *stranger.View {
 	in := p.strangers
 	v := &stranger.View{Access: p, URL: p.server.digest(in.name), Target: in.target, Copy: stateOf(held), Declared: in.setup.ContentOf(in.target) != mirror.ContentNone}
+	v.Hosts = appendHosts(nil, in.fields)
+	return v
+}
+
+// appendHosts appends the names that the site has in the stranger's request.
+func appendHosts(hosts stranger.Hosts, strangers mirror.Fields) stranger.Hosts {
 	for _, name := range [...]string{"Host", "X-Forwarded-Host"} {
-		if host := in.fields.Get(name); host != "" {
-			v.Hosts = append(v.Hosts, host)
+		if host := strangers.Get(name); host != "" {
+			hosts = append(hosts, host)
 		}
 	}
-	return v
+	return hosts
 }
 
 // unviewed is view for a URL that no visitor has just got.
@@ -40,10 +45,15 @@ func (p *publicURL) unviewed() *stranger.View {
 	return p.view(&held)
 }
 
-// refererOf returns the target of the site's page from which the visitor has come, or "".
-func (c *conn) refererOf(v *stranger.View) string {
-	if from, err := url.Parse(strings.Clone(c.request.get("Referer"))); err == nil && from.Host != "" {
-		return v.Hosts.TargetOf(from)
+// referer returns the target of the site's page from which the visitor has come, or "". It follows [conn.nameStranger],
+// and may alias the request.
+func (c *conn) referer() string {
+	written := c.request.get("Referer")
+	if written == "" {
+		return ""
+	}
+	if from, err := url.Parse(written); err == nil && from.Host != "" {
+		return appendHosts(make(stranger.Hosts, 0, 2), c.strangers.fields).TargetOf(from)
 	}
 	return ""
 }

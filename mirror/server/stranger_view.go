@@ -86,36 +86,34 @@ func (s *Server) runCommand(ctx context.Context, in *anonymousRequest, e mirror.
 // A view is a visitor's read whose body is still to come.
 type view struct {
 	kind    stranger.Kind
-	request *anonymousRequest // the stranger's
-	held    found             // this node's copy of the stranger's
-	covered bool              // see [stranger.View.Covered]
-	body    *bodySum          // nil: the body does not matter, or goes to a handler
+	url     uint64   // see [stranger.View.URL]
+	held    found    // this node's copy of the stranger's
+	covered bool     // see [stranger.View.Covered]
+	body    *bodySum // nil: the body does not matter, or goes to a handler
 }
 
 // viewOf takes each response that is relayed, and alone decides what the node fetches by itself
-// to have a public copy. It returns nil if that is nothing more.
-func (c *conn) viewOf(resp *http.Response) *view {
+// to have a public copy. It returns false if that is nothing more.
+func (c *conn) viewOf(resp *http.Response) (v view, ok bool) {
 	if c.fillsSharedEntry(resp) {
-		return nil
+		return v, false
 	}
-	r := &c.request
-	kind, ok := c.kindOf(resp)
-	if !ok || r.method != http.MethodGet || !c.isVisit() {
-		return nil
+	if v.kind, ok = c.kindOf(resp); !ok || c.request.method != http.MethodGet {
+		return v, false
 	}
-	in := c.stranger()
-	if in == nil {
-		return nil
+	if !c.passesForCookie() && !c.isVisit() {
+		return v, false
+	}
+	name := c.nameStranger()
+	if name == "" {
+		return v, false
 	}
 	c.noteAddresses()
-	v := &view{kind: kind, request: in, held: in.held(c.server.base)}
-	if kind.IsFile() && stateOf(&v.held) == stranger.Current {
-		return nil
-	}
-	if !kind.IsFile() && c.inner == nil {
+	v.url, v.held = c.server.digest(name), c.heldForStranger(name)
+	if !v.kind.IsFile() && c.inner == nil {
 		v.body = newBodySum(resp.Header)
 	}
-	return v
+	return v, !v.kind.IsFile() || stateOf(&v.held) != stranger.Current
 }
 
 // noteFetched takes each response that the cache has stored for a visitor.
@@ -132,19 +130,22 @@ func (c *conn) noteFetched(rec *registry.Record) {
 	}
 	h := c.setup.Head(rec)
 	resp := &http.Response{StatusCode: h.Status, Header: h.Header(), ContentLength: max(int64(len(rec.Document)), h.Body.Length)}
-	if v := c.viewOf(resp); v != nil {
+	if v, ok := c.viewOf(resp); ok {
 		if v.body = newBodySum(resp.Header); h.Body.ID != "" {
 			v.body = nil
 		} else if v.body != nil {
 			_, _ = v.body.Write(rec.Document) // it does not fail
 		}
 		v.covered = isPublic // users do not get such data, so it does not outrank the stranger's copy
-		c.noteBody(v, resp, int(resp.ContentLength), true)
+		c.noteBody(&v, resp, int(resp.ContentLength), true)
 	}
 }
 
 // notePublic tells the stranger that the URL of the present read has a new shared entry.
 func (c *conn) notePublic() {
+	if !c.server.stranger.TakesPublic() {
+		return
+	}
 	if in := c.stranger(); in != nil {
 		c.server.stranger.NotePublic((&publicURL{c.server, in, c.anonymous()}).view(&found{err: registry.ErrNotFound}))
 	}
@@ -154,8 +155,7 @@ func (c *conn) notePublic() {
 // may have it. It reports whether it did. The origin has called the URL reusable, and the entry spares it the later
 // views, so this needs no claim. The request keeps the visitor's other headers, as for any shared entry.
 func (c *conn) fillsSharedEntry(resp *http.Response) bool {
-	passedForCookie := c.setup.Website && c.counted.Reason == string(reasonCredentials) && c.query.Name != ""
-	if !passedForCookie || !mirror.IsForAllVisitors(resp.StatusCode, resp.Header) {
+	if !c.passesForCookie() || !mirror.IsForAllVisitors(resp.StatusCode, resp.Header) {
 		return false
 	}
 	in := c.anonymous()
@@ -208,17 +208,21 @@ func (c *conn) noteBody(v *view, resp *http.Response, size int, isWhole bool) {
 	default:
 		return
 	}
-	changed, differs := got.Outdates(v.held.Record), got.Differs(v.held.Record)
-	if stateOf(&v.held) == stranger.Current && !changed && !differs { // that holds for nearly all views
+	seen := stranger.View{URL: v.url, Kind: v.kind, Got: got, Covered: v.covered,
+		Copy: stateOf(&v.held), Changed: got.Outdates(v.held.Record), Differs: got.Differs(v.held.Record)}
+	if seen.Copy == stranger.Current && !seen.Changed && !seen.Differs {
 		return
 	}
-	p := &publicURL{c.server, v.request, c.anonymous()}
-	if v.kind.IsFile() && c.isCoveredBy(p.shared) {
+	if seen.Referer = c.referer(); c.server.stranger.Absorbs(&seen) {
+		return
+	}
+	p := &publicURL{c.server, c.stranger(), c.anonymous()}
+	if p.strangers == nil || v.kind.IsFile() && c.isCoveredBy(p.shared) {
 		return
 	}
 	due := p.view(&v.held)
-	due.Kind, due.Got, due.Referer, due.Changed, due.Differs = v.kind, got, c.refererOf(due), changed, differs
-	due.Covered = v.covered
+	due.Kind, due.Got, due.Covered, due.Changed, due.Differs = seen.Kind, seen.Got, seen.Covered, seen.Changed, seen.Differs
+	due.Referer = strings.Clone(seen.Referer)
 	p.Note(due)
 }
 

@@ -159,6 +159,13 @@ func (s *Stranger) NotePublic(v *View) {
 	}
 }
 
+// TakesPublic reports whether [Stranger.NotePublic] has room for a further copy.
+func (s *Stranger) TakesPublic() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.unread) < maxViews
+}
+
 // sourceOf returns the target of a public copy that has named the URL of a view, or "".
 func (s *Stranger) sourceOf(v *View) (target string) {
 	s.mu.Lock()

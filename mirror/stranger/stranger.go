@@ -72,16 +72,43 @@ func (s *Stranger) Note(v *View) (begin bool) {
 	return begin
 }
 
-// admit reports whether a suspicion may cause a visit now. If not, it does so later, since it may be the last view before an outage.
-func (s *Stranger) admit(n *note, v *View, now time.Time) bool {
-	b := n.backoffOf(v)
+// Absorbs reports whether a visitor's view needs no [Stranger.Note], because it tells nothing new, or because a view of the same gist
+// waits for its visit. That one then takes over what this visitor has got. Absorbs keeps nothing of v, and reads neither
+// its Access nor its Target, so the caller need not make them for the many views that cause no visit of their own.
+func (s *Stranger) Absorbs(v *View) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n, now := s.urls.young[v.URL], time.Now()
+	if n == nil {
+		return false
+	}
+	if n.ignores(v, now) {
+		return true
+	}
+	awaited := n.backoffOf(v).awaited
+	if !v.isSuspect() || awaited == nil || awaited.gist() != v.gist() || s.waitOf(n, v, now) <= 0 {
+		return false
+	}
+	awaited.Got, awaited.Copy, awaited.Differs, awaited.Covered = v.Got, v.Copy, v.Differs, v.Covered
+	awaited.noted, awaited.retries = now, 0
+	return true
+}
+
+// waitOf returns how long a suspicion must wait for its visit.
+func (s *Stranger) waitOf(n *note, v *View, now time.Time) time.Duration {
 	wait := s.pausesUntil.Sub(now)
 	if v.Rumour != Strong && (v.Copy == Current || v.Rumour == Weak) {
-		wait = max(wait, b.next().Sub(now))
+		wait = max(wait, n.backoffOf(v).next().Sub(now))
 	}
 	if n.lack == LackFailed {
 		wait = max(wait, n.restsUntil.Sub(now))
 	}
+	return wait
+}
+
+// admit reports whether a suspicion may cause a visit now. If not, it does so later, since it may be the last view before an outage.
+func (s *Stranger) admit(n *note, v *View, now time.Time) bool {
+	b, wait := n.backoffOf(v), s.waitOf(n, v, now)
 	latest := func() *View {
 		b := s.urls.of(v.URL).backoffOf(v) // the note may have moved
 		due := cmp.Or(b.awaited, v)

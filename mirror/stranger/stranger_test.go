@@ -20,6 +20,7 @@ type site struct {
 
 	mu    sync.Mutex // a view that has waited comes from a timer
 	calls int
+	last  mirror.Command // of the last call
 }
 
 // A page is the access to one target. It takes that for its only link, without the last byte.
@@ -50,7 +51,7 @@ func (p page) Run(e mirror.Command, _ bool) Result {
 	p.site.mu.Lock()
 	defer p.site.mu.Unlock()
 	if e.Task == mirror.TaskFetch {
-		p.calls++
+		p.calls, p.last = p.calls+1, e
 	}
 	return p.result
 }
@@ -75,7 +76,9 @@ func (s *site) view(url int) bool {
 	}
 	v.URL, v.Target = uint64(url), fmt.Sprint("/", url)
 	v.Access, v.Referer = page{s, v.Target}, v.Target+"x"
-	v.Note(&v)
+	if !s.Absorbs(&v) {
+		v.Note(&v)
+	}
 	return s.visits() > before
 }
 
@@ -152,6 +155,37 @@ func TestAPageThatAlwaysChangesIsSeldomVisitedButAlsoAfterItsLastView(t *testing
 			}
 		})
 	}
+}
+
+func TestAVisitThatWaitsTakesWhatTheLastVisitorHasGot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := site{like: View{Copy: Current, Differs: true}}
+		for s.view(1) {
+		}
+		for sum := range 5 {
+			s.like.Got.Sum = 100 + sum
+			s.view(1)
+		}
+		before, alike := s.visits(), View{URL: 1, Referer: "/1x", Copy: Current, Differs: true, Got: mirror.Command{Sum: 7}}
+		otherURL, otherPage, otherVisitor, changed := alike, alike, alike, alike
+		otherURL.URL, otherPage.Referer, otherVisitor.Got.Cookie, changed.Changed = 2, "/b", true, true
+		for _, v := range []View{otherURL, otherPage, otherVisitor, changed} {
+			if s.Absorbs(&v) {
+				t.Errorf("the view that waits stands for %+v", v)
+			}
+		}
+		if !s.Absorbs(&alike) {
+			t.Error("a view of the same gist needs a note of its own")
+		}
+		time.Sleep(time.Hour)
+		synctest.Wait()
+		if s.visits() != before+1 || s.last.Sum != 7 {
+			t.Errorf("%d further visits, the last with %+v", s.visits()-before, s.last)
+		}
+		if s.Absorbs(&alike) {
+			t.Error("a view is absorbed although none waits")
+		}
+	})
 }
 
 func TestTokensInAPageDelayNoLargerChange(t *testing.T) {

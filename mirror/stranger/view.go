@@ -117,7 +117,14 @@ func (v *View) cause() mirror.Cause {
 
 // gist is equal for two views of a URL if one visit does for both.
 func (v *View) gist() uint64 {
-	return maphash.Comparable(seed, [...]any{v.Referer, v.Kind, v.Got.Version, v.Got.Cookie, v.Changed, v.Rumour})
+	type gist struct {
+		referer         uint64
+		version         int
+		kind            Kind
+		rumour          Rumour
+		cookie, changed bool
+	}
+	return maphash.Comparable(seed, gist{digest(v.Referer), v.Got.Version, v.Kind, v.Rumour, v.Got.Cookie, v.Changed})
 }
 
 var seed = maphash.MakeSeed()
