@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,22 +22,21 @@ type Body struct {
 // It has the status only beside the reference, and a reason, because disks and nodes
 // of 0.8 have such records in that form.
 func WithBody(rec *registry.Record, b Body) *registry.Record {
-	meta := maps.Collect(rec.Metadata.All())
-	setContent(meta, bodyKey, fmt.Sprint(Status(rec), " ", b.ID, " ", b.Length))
-	meta[whyKey] = string(ReasonSize)
-	return rewritten(rec, meta, nil)
+	return withMetadata(rec, withContent(slices.Clone(rec.Metadata), bodyKey, fmt.Sprint(Status(rec), " ", b.ID, " ", b.Length)), nil)
 }
 
 // WithDocument is the reverse of [WithBody].
 func WithDocument(rec *registry.Record, document []byte) *registry.Record {
-	meta := maps.Collect(rec.Metadata.All())
-	setContent(meta, statusKey, strconv.Itoa(Status(rec)))
-	return rewritten(rec, meta, document)
+	return withMetadata(rec, withContent(slices.Clone(rec.Metadata), statusKey, statusText(Status(rec))), document)
 }
 
-// rewritten shares nothing that sealing changes.
 func rewritten(rec *registry.Record, meta map[string]string, document []byte) *registry.Record {
-	return &registry.Record{Key: rec.Key, Kind: rec.Kind, Metadata: registry.MetadataOf(meta), Document: document,
+	return withMetadata(rec, registry.MetadataOf(meta), document)
+}
+
+// withMetadata shares nothing that sealing changes.
+func withMetadata(rec *registry.Record, meta registry.Metadata, document []byte) *registry.Record {
+	return &registry.Record{Key: rec.Key, Kind: rec.Kind, Metadata: meta, Document: document,
 		MediaType: rec.MediaType, Tags: slices.Clone(rec.Tags), Wishes: rec.Wishes}
 }
 

@@ -37,15 +37,20 @@ type Head struct {
 // origin fails. One that was fetched elsewhere, or with another credential of the
 // node, counts as a marker. So does one that no response could have made, and a last copy whose rule has gone.
 func (o *Options) Head(rec *registry.Record) *Head {
-	h := &Head{Status: Status(rec), Body: BodyOf(rec), Audience: AudienceOf(rec)}
+	h := o.head(rec) // this is inlined, so a caller that does not keep the pointer has the head on its stack
+	return &h
+}
+
+func (o *Options) head(rec *registry.Record) Head {
+	h := Head{Status: Status(rec), Body: BodyOf(rec), Audience: AudienceOf(rec)}
 	if why, marker := rec.Metadata.Get(whyKey); marker && h.Status == 0 {
-		return &Head{Why: Reason(why)}
+		return Head{Why: Reason(why)}
 	}
 	from, _ := rec.Metadata.Get(fromKey)
 	selection, usable := o.selectionIn(rec)
 	unruled := IsLastCopy(rec) && o.ContentOfName(rec.Key.Name) == ContentNone
 	if h.Status == 0 || from != o.Provenance || !usable || unruled {
-		return &Head{Why: ReasonForeign}
+		return Head{Why: ReasonForeign}
 	}
 	h.Selection, h.Fields = selection, make([]Field, 0, len(rec.Metadata))
 	for name, lines := range rec.Metadata.All() {
@@ -62,7 +67,7 @@ func (o *Options) Head(rec *registry.Record) *Head {
 		}
 		for line := range strings.SplitSeq(lines, "\n") {
 			if !isStored(name) || !httpguts.ValidHeaderFieldValue(line) {
-				return &Head{Why: ReasonForeign}
+				return Head{Why: ReasonForeign}
 			}
 			if name == "Vary" && strings.HasPrefix(line, addressesLine) {
 				h.Addressed = true

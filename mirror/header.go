@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"bytes"
 	"net/http"
 	"slices"
 	"strings"
@@ -23,8 +24,8 @@ func ParseDate(s string) (time.Time, bool) {
 	if s == "" { // most headers are missing, and each failed parse allocates
 		return time.Time{}, false
 	}
-	if t, err := time.Parse(http.TimeFormat, s); err == nil && string(t.AppendFormat(make([]byte, 0, len(http.TimeFormat)), http.TimeFormat)) == s {
-		return t, true // nearly all dates are like that, and need no copies
+	if t, usual := parseUsualDate(s); usual {
+		return t, true
 	}
 	upper := strings.ToUpper(s)
 	for _, layout := range [...]string{http.TimeFormat, "Monday, 02-Jan-06 15:04:05 GMT", time.ANSIC} {
@@ -39,6 +40,26 @@ func ParseDate(s string) (time.Time, bool) {
 		}
 	}
 	return time.Time{}, false
+}
+
+// parseUsualDate reads a valid date in the form of [http.TimeFormat], as nearly all are, with less work than [time.Parse].
+func parseUsualDate(s string) (_ time.Time, usual bool) {
+	const form = "Www, 00 Mmm 0000 00:00:00 GMT"
+	if len(s) != len(form) || s[3:5] != ", " || s[7] != ' ' || s[11] != ' ' || s[16] != ' ' || s[19] != ':' || s[22] != ':' || s[25:] != " GMT" {
+		return time.Time{}, false
+	}
+	usual = true
+	number := func(digits string) (n int) {
+		for _, c := range []byte(digits) {
+			n, usual = n*10+int(c-'0'), usual && c-'0' <= 9
+		}
+		return n
+	}
+	day, hour, minute, second := number(s[5:7]), number(s[17:19]), number(s[20:22]), number(s[23:25])
+	month := strings.Index("JanFebMarAprMayJunJulAugSepOctNovDec", s[8:11])
+	t := time.Date(number(s[12:16]), time.Month(month/3+1), day, hour, minute, second, 0, time.UTC)
+	exists := month%3 == 0 && t.Day() == day && hour < 24 && minute < 60 && second < 60
+	return t, usual && exists && t.Weekday().String()[:3] == s[:3]
 }
 
 // Tags returns the surrogate keys in Surrogate-Key, xkey and Cache-Groups, sorted.
@@ -110,6 +131,11 @@ func hasPart(name string, parts []string) bool {
 	if isOfResource(name) {
 		return false
 	}
-	name = strings.ToLower(name)
-	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(name, part) })
+	lower := append(make([]byte, 0, 64), name...) // it stays on the stack
+	for i, c := range lower {
+		if 'A' <= c && c <= 'Z' {
+			lower[i] += 'a' - 'A'
+		}
+	}
+	return slices.ContainsFunc(parts, func(part string) bool { return bytes.Contains(lower, []byte(part)) })
 }

@@ -52,18 +52,25 @@ const markerTTL = 10 * time.Second
 // NewRecord returns the record of a response that had this age when it came. The
 // header must have been through [EndToEnd].
 func (o *Options) NewRecord(name string, status int, header http.Header, body []byte, age time.Duration) *registry.Record {
-	meta := map[string]string{fromKey: o.Provenance}
+	meta := append(make(registry.Metadata, 0, len(header)+4), registry.Pair{Key: fromKey, Value: o.Provenance})
 	if age >= time.Second {
-		meta[ageKey] = strconv.FormatInt(int64(age/time.Second), 10)
+		meta = append(meta, registry.Pair{Key: ageKey, Value: strconv.FormatInt(int64(age/time.Second), 10)})
 	}
 	for key, lines := range header {
 		if key != "Age" && key != "Set-Cookie" {
-			meta[key] = strings.Join(lines, "\n")
+			meta = append(meta, registry.Pair{Key: key, Value: strings.Join(lines, "\n")})
 		}
 	}
-	setContent(meta, statusKey, strconv.Itoa(status))
-	return &registry.Record{Key: registry.Key{Name: name}, Metadata: registry.MetadataOf(meta), Document: body,
+	return &registry.Record{Key: registry.Key{Name: name}, Metadata: withContent(meta, statusKey, statusText(status)), Document: body,
 		MediaType: header.Get("Content-Type"), Tags: Tags(header)}
+}
+
+// statusText does not allocate for the usual status.
+func statusText(status int) string {
+	if status == http.StatusOK {
+		return "200"
+	}
+	return strconv.Itoa(status)
 }
 
 // MarkAlwaysGzip notes in the header for [Options.NewRecord] that the origin sends these packed

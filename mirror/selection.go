@@ -99,24 +99,49 @@ func (o *Options) selectionIn(rec *registry.Record) (Selection, bool) {
 	return Selection(s), true
 }
 
-// setContent sets statusKey or bodyKey in a record's metadata, in place of the other. A record with a
-// selection has them under other keys, and a reason, because disks and nodes of 0.8 have it in that form.
-func setContent(meta map[string]string, key, value string) {
-	for _, old := range []string{statusKey, bodyKey, selectionKey + statusKey, selectionKey + bodyKey, whyKey} {
-		delete(meta, old)
+// withContent changes and sorts the metadata of a record, and sets statusKey or bodyKey in place of the other. A record with a
+// selection has them under other keys. It has a reason too, as does one with bodyKey, because disks and nodes of 0.8 have that form.
+func withContent(meta registry.Metadata, key, value string) registry.Metadata {
+	var why Reason
+	meta = slices.DeleteFunc(meta, func(p registry.Pair) bool {
+		switch p.Key {
+		case statusKey, bodyKey, selectionKey + statusKey, selectionKey + bodyKey, whyKey:
+			return true
+		case selectionKey:
+			if p.Value != "" {
+				why = ReasonVary
+			}
+		}
+		return false
+	})
+	content := registry.Pair{Key: key, Value: value}
+	if why != "" {
+		content.Key = selectionKey + key
 	}
-	if meta[selectionKey] != "" {
-		key, meta[whyKey] = selectionKey+key, string(ReasonVary)
+	if key == bodyKey {
+		why = ReasonSize
 	}
-	meta[key] = value
+	if meta = append(meta, content); why != "" {
+		meta = append(meta, registry.Pair{Key: whyKey, Value: string(why)})
+	}
+	slices.SortFunc(meta, func(a, b registry.Pair) int { return strings.Compare(a.Key, b.Key) })
+	return meta
 }
 
-// content returns what setContent has set.
-func content(rec *registry.Record, key string) (string, bool) {
-	if value, ok := rec.Metadata.Get(key); ok {
-		return value, true
+// content returns what withContent has set. These keys sort before all names of headers that begin with a letter,
+// so it reads only a few pairs.
+func content(rec *registry.Record, key string) (value string, found bool) {
+	for _, p := range rec.Metadata {
+		switch {
+		case p.Key == key:
+			return p.Value, true
+		case strings.TrimPrefix(p.Key, selectionKey) == key:
+			value, found = p.Value, true
+		case p.Key != "" && p.Key[0] > ':':
+			return value, found
+		}
 	}
-	return rec.Metadata.Get(selectionKey + key)
+	return value, found
 }
 
 // Unkeyed returns the request headers by which a response with this header varies, and which names lack.

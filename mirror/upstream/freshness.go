@@ -43,8 +43,10 @@ func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http
 	if !ruled && !o.Website {
 		ttl, implied = ttlOfContent(o, name, rule, status, h, explicit || private || cc.NoStore || cc.NoCache || cc.MustRevalidate)
 	}
-	if modified, ok := mirror.ParseDate(h.Get("Last-Modified")); ok && o.Strict && !explicit {
-		life = min(max(sent.Sub(modified)/10, 0), maxGuess)
+	if o.Strict && !explicit {
+		if modified, ok := mirror.ParseDate(h.Get("Last-Modified")); ok {
+			life = min(max(sent.Sub(modified)/10, 0), maxGuess)
+		}
 	}
 	forAll := (cc.Public || cc.SMaxAge.Present) && life > 0 && !cc.NoCache && explicit
 	if o.Website { // a page that is public may still have a token for the cookie that it sets
