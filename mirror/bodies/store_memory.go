@@ -45,6 +45,19 @@ func (s *Store) Unpin(document []byte) {
 	}
 }
 
+// TakeMemory reports whether a body of this length may arrive in memory without a download. The caller must
+// then call [Store.GiveMemory].
+func (s *Store) TakeMemory(length int64) bool {
+	return length <= Tiny || s.budget.take(length, s.Memory-s.Queued())
+}
+
+// GiveMemory ends a [Store.TakeMemory] that has returned true.
+func (s *Store) GiveMemory(length int64) {
+	if length > Tiny {
+		s.budget.give(length)
+	}
+}
+
 // AwaitMemory waits until [Store.Pin] has room for a document of this length, and reports whether it has.
 func (s *Store) AwaitMemory(ctx context.Context, length int64) bool {
 	return s.budget.await(ctx, 0, s.Memory+s.Cached-length)

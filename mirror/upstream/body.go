@@ -44,7 +44,9 @@ func isOfSecondHost(resp *http.Response) bool {
 
 func (b *body) Read(p []byte) (n int, err error) {
 	if n = copy(p, b.peeked); n > 0 {
-		b.peeked = b.peeked[n:]
+		if b.peeked = b.peeked[n:]; len(b.peeked) == 0 {
+			b.peeked = nil // or a long download would keep these bytes in memory
+		}
 		return n, nil
 	}
 	if b.err != nil {
@@ -61,6 +63,26 @@ func (b *body) Read(p []byte) (n int, err error) {
 		b.err = withoutSecrets(b.err)
 	}
 	return n, b.err
+}
+
+func (b *body) canFill() bool {
+	_, can := b.from.(outbound.Filler)
+	return can || b.from == http.NoBody
+}
+
+// fill reads all of the body into a document of its length, and closes it. If that fails or takes
+// too long, it returns false, and the body is read from its start again.
+func (b *body) fill(document []byte, timeout time.Duration) (whole bool) {
+	n := copy(document, b.peeked)
+	if from, ok := b.from.(outbound.Filler); ok {
+		n += from.Fill(document[n:], timeout)
+	}
+	if n < len(document) {
+		b.peeked = bytes.Clone(document[:n])
+		return false
+	}
+	b.Close()
+	return true
 }
 
 func (b *body) Close() error {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -164,6 +165,51 @@ func TestOnlyANewShortPageThatEndsWithALikelyLengthIsNotUnpacked(t *testing.T) {
 		r.answerRaw("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Encoding: gzip\r\n" + c.rest)
 		if got := r.lookup("a#", "", c.have); (got.err == nil) != c.stored || (got.head.Status == 200) != c.stored {
 			t.Errorf("%s: got status %d and %v", name, got.head.Status, got.err)
+		}
+	}
+}
+
+func TestAShortBodyIsADownloadIfItIsSlowOrLacksMemory(t *testing.T) {
+	const length = 2 * bodies.Tiny
+	page := strings.Repeat("0123456789abcdef", length/16)
+	for name, c := range map[string]struct {
+		memory   int64
+		slow     bool
+		download bool
+	}{
+		"slow":           {memory: length, slow: true, download: true},
+		"without memory": {memory: length - 1, download: true},
+		"with memory":    {memory: length},
+	} {
+		r, rest := newRig(t, nil), make(chan bool)
+		r.handle(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Length", fmt.Sprint(length))
+			io.WriteString(w, page[:length/2])
+			if w.(http.Flusher).Flush(); c.slow {
+				<-rest
+			}
+			io.WriteString(w, page[length/2:])
+		})
+		store := bodies.New(bodies.Options{Dir: t.TempDir(), Memory: c.memory})
+		defer store.Close()
+		rec, err := r.Lookup(bodies.With(t.Context(), store), "a#", nil)
+		if close(rest); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		got, id := rec.Document, mirror.BodyOf(rec).ID
+		if id != "" { // on a busy machine, any body may be slow
+			from, err := store.Open(registry.Key{Registry: r.options.Name, Name: "a#"}, id)
+			if err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
+			got, _ = io.ReadAll(from)
+			from.Close()
+		}
+		if string(got) != page || c.download && id == "" {
+			t.Errorf("%s: got %d bytes, and the download %q", name, len(got), id)
+		}
+		if id == "" && !store.TakeMemory(length) {
+			t.Errorf("%s: the body has kept its part of the budget", name)
 		}
 	}
 }

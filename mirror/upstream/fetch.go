@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
@@ -169,7 +168,7 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 		resp.Body.Close()
 		mirror.MarkBodiless(resp.Header, resp.ContentLength)
 	case v.why == "":
-		got, v.why, err = f.take(ctx, resp, v.windows.TTL > 0)
+		got, v.why, err = f.receive(ctx, resp, v.windows.TTL > 0)
 	}
 	switch {
 	case errors.Is(err, bodies.ErrMissing) && v.why != "": // the client's request passes
@@ -256,20 +255,6 @@ func (f *fetch) examine(resp *http.Response, confirmed bool) (verdict, error) {
 func (f *fetch) storesFailure(status int, v verdict) bool {
 	hasBetter := f.held != nil && !mirror.IsFailure(f.heldHead.Status)
 	return mirror.IsFailure(status) && v.why == "" && v.windows.TTL > 0 && !hasBetter
-}
-
-// take is [fetch.receive], but begins no download for a body that came with its head.
-func (f *fetch) take(ctx context.Context, resp *http.Response, fresh bool) (content, mirror.Reason, error) {
-	document, arrived := outbound.Arrived(resp.Body)
-	if most := int64(f.options.MaxBody); !arrived || most > 0 && resp.ContentLength > most {
-		return f.receive(ctx, resp, fresh)
-	}
-	if check := f.checkOf(resp); check != nil {
-		if err := check(io.NewSectionReader(bytes.NewReader(document), 0, resp.ContentLength)); err != nil {
-			return content{}, "", err
-		}
-	}
-	return content{document: document}, "", nil
 }
 
 // marker returns the record of a response that is not stored.

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
 )
@@ -44,11 +45,20 @@ func (f *fetch) receive(ctx context.Context, resp *http.Response, fresh bool) (c
 	case unframed && in.Check == nil:
 		return content{}, mirror.ReasonStream, nil
 	}
+	began, timeout := time.Now(), f.gathering(unframed)
+	// The download keeps the other half, so that it does not take what has been read for a sign of life.
+	if document, whole := readShort(store, &in, timeout/2); whole {
+		if in.Check != nil {
+			return content{document: document}, "", in.Check(io.NewSectionReader(bytes.NewReader(document), 0, in.Length))
+		}
+		return content{document: document}, "", nil
+	}
+	in.ID = bodies.NewID()
 	download, err := store.Begin(in)
 	if err != nil {
 		return content{}, "", err
 	}
-	document, err := f.gather(ctx, download, unframed)
+	document, err := f.gather(ctx, download, max(timeout-time.Since(began), timeout/2), unframed)
 	if err == nil && document == nil {
 		download.Release() // the cache takes a hold of its own
 		return content{body: mirror.Body{ID: in.ID, Length: in.Length}}, "", nil
@@ -69,7 +79,7 @@ func (f *fetch) receive(ctx context.Context, resp *http.Response, fresh bool) (c
 }
 
 func (f *fetch) incoming(store *bodies.Store, resp *http.Response, fresh bool) bodies.Incoming {
-	in := bodies.Incoming{Key: f.key(), ID: bodies.NewID(), Body: resp.Body, Length: resp.ContentLength,
+	in := bodies.Incoming{Key: f.key(), Body: resp.Body, Length: resp.ContentLength,
 		Most: int64(f.options.MaxBody), InMemory: bodies.Short, Timeout: f.options.Timeout, Fresh: fresh, Check: f.checkOf(resp)}
 	if unframed := endsWithConnection(resp); unframed || store.Dir == "" {
 		in.Most = min(cmp.Or(in.Most, bodies.Short), mostInMemory)
@@ -78,16 +88,35 @@ func (f *fetch) incoming(store *bodies.Store, resp *http.Response, fresh bool) b
 	return in
 }
 
-// gather returns a short body that comes quickly, or nil for one that the cache must follow. A body whose
-// end nothing marks gets no record until it has proved whole, or other nodes would keep what may be a half.
-func (f *fetch) gather(ctx context.Context, download *bodies.Download, unframed bool) ([]byte, error) {
-	timeout := gathering
+// gathering returns how long clients wait for a short body to be whole.
+func (f *fetch) gathering(unframed bool) time.Duration {
 	switch {
 	case f.bodies == nil:
-		timeout = f.options.Timeout
+		return f.options.Timeout
 	case f.held != nil || unframed:
-		timeout = longGathering
+		return longGathering
 	}
+	return gathering
+}
+
+// readShort reads a body of known length straight into its document, if memory may hold that. Most bodies come
+// at once, and need no download. If it is not whole in time, the body still has all its bytes.
+func readShort(store *bodies.Store, in *bodies.Incoming, timeout time.Duration) (document []byte, whole bool) {
+	b, ok := in.Body.(*body)
+	if !ok {
+		return outbound.Arrived(in.Body)
+	}
+	if !b.canFill() || in.Length < 0 || in.Length > in.InMemory || !store.TakeMemory(in.Length) {
+		return nil, false
+	}
+	defer store.GiveMemory(in.Length)
+	document = make([]byte, in.Length)
+	return document, b.fill(document, timeout)
+}
+
+// gather returns a short body that comes quickly, or nil for one that the cache must follow. A body whose
+// end nothing marks gets no record until it has proved whole, or other nodes would keep what may be a half.
+func (f *fetch) gather(ctx context.Context, download *bodies.Download, timeout time.Duration, unframed bool) ([]byte, error) {
 	switch done, err := download.Gather(ctx, timeout, f.held != nil); {
 	case done:
 		return download.Wait(context.WithoutCancel(ctx))

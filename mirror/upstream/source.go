@@ -202,7 +202,8 @@ func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error
 // read makes a request that ends with ctx until detach is called. The cache ends ctx when its call
 // returns, and the body lives on.
 func (s *Source) read(ctx context.Context, r mirror.Passed) (resp *http.Response, detach func() bool, err error) {
-	exchange, abort := context.WithCancel(s.withSender(context.WithoutCancel(ctx), &r, true))
+	exchange := outbound.NewAbortable(s.withSender(ctx, &r, true))
+	abort := exchange.Abort
 	detach = context.AfterFunc(ctx, abort)
 	through := s.reads
 	if r.Reads {

@@ -15,8 +15,8 @@ type cause struct {
 }
 
 const (
-	// socket is what package net writes before the error of a system call.
-	socket = `(?:(?:dial|read|write) (?:tcp|unix)\d? (?:\S+->)?(?P<at>\S+): )?`
+	// ofSocket is what package net writes before the error of a system call.
+	ofSocket = `(?:(?:dial|read|write) (?:tcp|unix)\d? (?:\S+->)?(?P<at>\S+): )?`
 	// alone is before an EOF that comes from a connection, and not from a file.
 	alone = `(?P<before>^|://\S+: |^registry \S+: )`
 )
@@ -27,9 +27,9 @@ var causes = []cause{
 		words: "there is no such host"},
 	{goes: regexp.MustCompile(`(?:dial tcp: )?(?P<detail>lookup \S+ on \S+:\d+: [^;]+)`), hints: []string{"lookup "},
 		words: "the name server cannot resolve the host"},
-	{goes: regexp.MustCompile(socket + `connect: connection refused`), hints: []string{"connect: connection refused"},
+	{goes: regexp.MustCompile(ofSocket + `connect: connection refused`), hints: []string{"connect: connection refused"},
 		words: "connection refused"},
-	{goes: regexp.MustCompile(socket + `connect: (?:network is unreachable|no route to host)`), hints: []string{"unreachable", "no route"},
+	{goes: regexp.MustCompile(ofSocket + `connect: (?:network is unreachable|no route to host)`), hints: []string{"unreachable", "no route"},
 		words: "the network has no route to the host"},
 	{goes: certificate(`certificate signed by unknown authority`), hints: []string{"x509"},
 		words: "its certificate is from an authority that this node does not trust"},
@@ -40,10 +40,10 @@ var causes = []cause{
 	{goes: regexp.MustCompile(`tls: first record does not look like a TLS handshake|http: server gave HTTP response to HTTPS client`), hints: []string{"TLS", "HTTPS"},
 		words: "it does not speak TLS"},
 	{goes: regexp.MustCompile(`(?P<detail>remote error: tls: (?:certificate required|bad certificate|unknown certificate authority))`), words: "it demands a client certificate that it trusts"},
-	{goes: regexp.MustCompile(`no whole response in time: (?:` + socket + `i/o timeout|context deadline exceeded)`), words: "no whole response in time"},
-	{goes: regexp.MustCompile(socket + `(?:i/o timeout|connect: connection timed out)|context deadline exceeded`), hints: []string{"time", "deadline"},
+	{goes: regexp.MustCompile(`no whole response in time: (?:` + ofSocket + `i/o timeout|context deadline exceeded)`), words: "no whole response in time"},
+	{goes: regexp.MustCompile(ofSocket + `(?:i/o timeout|connect: connection timed out)|context deadline exceeded`), hints: []string{"time", "deadline"},
 		words: "no answer in time"},
-	{goes: regexp.MustCompile(socket + `(?:read: connection reset by peer|write: broken pipe)|` + alone + `(?:unexpected )?EOF\b`), hints: []string{"reset", "pipe", "EOF"},
+	{goes: regexp.MustCompile(ofSocket + `(?:read: connection reset by peer|write: broken pipe)|` + alone + `(?:unexpected )?EOF\b`), hints: []string{"reset", "pipe", "EOF"},
 		words: "it closed the connection"},
 }
 

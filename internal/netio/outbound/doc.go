@@ -12,7 +12,7 @@
 //   - [Transport] makes HTTP connections, and may check each address first.
 //     [Pool] bounds how often it repeats a request.
 //     [ThirdParty] is the transport for URLs that the operator did not write.
-//     [Inline] makes ordinary reads with less work.
+//     [Inline] makes ordinary reads with less work, above all under an [Abortable].
 //   - [Servers] chooses among the addresses of a source, and [OutcomeOf] says what became of a write.
 //   - [Pace] and [Shared] put requests under the rate limiter and the counter of their registry.
 //   - [Identity] is the digest of a registry's options.

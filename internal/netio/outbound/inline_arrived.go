@@ -3,6 +3,7 @@ package outbound
 import (
 	"bytes"
 	"io"
+	"time"
 )
 
 // An arrivedBody came with its head. It holds no connection.
@@ -29,4 +30,10 @@ func Arrived(body io.Reader) ([]byte, bool) {
 		return nil, false
 	}
 	return b.all[len(b.all)-b.Len():], true
+}
+
+// A Filler is a body that its reader can wait for, and still leave to another goroutine if it is slow.
+type Filler interface {
+	// Fill reads until p is full or the timeout is over. The body goes on after these bytes, be it with an error.
+	Fill(p []byte, timeout time.Duration) int
 }

@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"os"
 	"sync/atomic"
-	"syscall"
 	"time"
 )
 
@@ -20,7 +19,7 @@ import (
 type inlineConn struct {
 	of        *Inline
 	drops     int // of the transport, before the dial
-	socket    *probedSocket
+	socket    *inlineSocket
 	head      io.LimitedReader // bounds the heads of a response
 	in        *bufio.Reader
 	parser    responseParser
@@ -34,29 +33,15 @@ type inlineConn struct {
 	abort   func()                // close, likewise
 }
 
-// A probedSocket is a connection whose Read can be told not to wait.
-type probedSocket struct {
-	net.Conn
-	raw     syscall.RawConn
-	probing bool
-	fd      uintptr // valid while probing
-}
-
-func (s *probedSocket) Read(b []byte) (int, error) {
-	if s.probing {
-		return readWithoutWaiting(s.fd, b)
-	}
-	return s.Conn.Read(b)
-}
-
 func (t *Inline) dial(ctx context.Context, drops int) (*inlineConn, error) {
 	tcp, err := t.rest.dial(ctx, "tcp", t.address)
 	if err != nil {
 		return nil, err
 	}
-	c := &inlineConn{of: t, drops: drops, socket: &probedSocket{Conn: tcp}}
+	c := &inlineConn{of: t, drops: drops}
+	c.socket, err = newInlineSocket(tcp)
 	var wire net.Conn = c.socket
-	if c.socket.raw, err = tcp.(syscall.Conn).SyscallConn(); err == nil && t.tls != nil {
+	if err == nil && t.tls != nil {
 		wire, err = t.handshake(ctx, wire)
 	}
 	if err != nil {
@@ -86,17 +71,17 @@ func (c *inlineConn) close() { _ = c.socket.Close() } // it may be closed alread
 // exchange sends a request and reads the head of its response. With again, the origin has closed
 // a connection that was idle, so the request may go to another.
 func (c *inlineConn) exchange(ctx context.Context, method string, write headWriter) (resp *Reply, again bool, err error) {
-	detach := context.AfterFunc(ctx, c.abort)
+	hook := closeWith(ctx, c)
 	if err = c.ask(write); err != nil {
 		again = !c.idleSince.IsZero() && !errors.Is(err, os.ErrDeadlineExceeded)
 	} else {
 		resp, err = c.readHead(method)
 	}
 	if err == nil {
-		err = c.handOver(ctx, resp, detach)
+		err = c.handOver(ctx, resp, hook)
 	}
 	if err != nil {
-		detach()
+		hook.remove()
 		c.close()
 		return nil, again, err
 	}
@@ -104,7 +89,7 @@ func (c *inlineConn) exchange(ctx context.Context, method string, write headWrit
 }
 
 // handOver gives the connection to the body of a response, unless all of that has come.
-func (c *inlineConn) handOver(ctx context.Context, resp *Reply, detach func() bool) error {
+func (c *inlineConn) handOver(ctx context.Context, resp *Reply, hook hook) error {
 	reusable := !resp.closes && resp.StatusCode >= http.StatusOK
 	switch {
 	case resp.Body() == http.NoBody:
@@ -116,10 +101,10 @@ func (c *inlineConn) handOver(ctx context.Context, resp *Reply, detach func() bo
 		resp.SetBody(body)
 	default:
 		_ = c.socket.SetDeadline(time.Time{}) // the next read fails, too
-		resp.SetBody(&inlineBody{from: resp.Body(), ctx: ctx, conn: c, detach: detach, reusable: reusable})
+		resp.SetBody(&inlineBody{from: resp.Body(), ctx: ctx, conn: c, hook: hook, reusable: reusable})
 		return nil
 	}
-	c.release(detach() && reusable)
+	c.release(hook.remove() && reusable)
 	return nil
 }
 
@@ -200,7 +185,7 @@ type inlineBody struct {
 	from     io.Reader
 	ctx      context.Context
 	conn     *inlineConn
-	detach   func() bool // keeps ctx from closing the connection
+	hook     hook // of ctx
 	reusable bool
 	ended    atomic.Bool
 	err      error // once it is set, the connection may be another request's
@@ -210,13 +195,36 @@ func (b *inlineBody) Read(p []byte) (n int, err error) {
 	if b.err != nil {
 		return 0, b.err
 	}
-	if n, b.err = b.from.Read(p); b.err != nil {
-		b.end(b.err == io.EOF)
+	n, err = b.from.Read(p)
+	b.note(err)
+	return n, b.err
+}
+
+// Fill implements [Filler].
+func (b *inlineBody) Fill(p []byte, timeout time.Duration) (n int) {
+	if _, goesOn := b.from.(*sizedBody); !goesOn || b.err != nil { // the readers of net/http end at their first error
+		return 0
 	}
-	if b.err != nil && b.err != io.EOF && b.ctx.Err() != nil {
+	_ = b.conn.socket.SetDeadline(time.Now().Add(timeout)) // the next read fails, too
+	var err error
+	for more := 0; n < len(p) && err == nil; n += more {
+		more, err = b.from.Read(p[n:])
+	}
+	_ = b.conn.socket.SetDeadline(time.Time{})
+	if !errors.Is(err, os.ErrDeadlineExceeded) {
+		b.note(err)
+	}
+	return n
+}
+
+// note ends the body, unless the error of a read is nil.
+func (b *inlineBody) note(err error) {
+	if b.err = err; err != nil {
+		b.end(err == io.EOF)
+	}
+	if err != nil && err != io.EOF && b.ctx.Err() != nil {
 		b.err = context.Cause(b.ctx)
 	}
-	return n, b.err
 }
 
 func (b *inlineBody) Close() error {
@@ -226,6 +234,6 @@ func (b *inlineBody) Close() error {
 
 func (b *inlineBody) end(whole bool) {
 	if !b.ended.Swap(true) {
-		b.conn.release(b.detach() && whole && b.reusable)
+		b.conn.release(b.hook.remove() && whole && b.reusable)
 	}
 }

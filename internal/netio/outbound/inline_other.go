@@ -7,4 +7,5 @@ import "errors"
 // Without such a read, only a goroutine for each idle connection can notice bytes that nobody asked for.
 const readsWithoutWaiting = false
 
-func readWithoutWaiting(uintptr, []byte) (int, error) { return 0, errors.ErrUnsupported }
+func receive(uintptr, []byte) (int, error) { return 0, errors.ErrUnsupported }
+func send(uintptr, []byte) (int, error)    { return 0, errors.ErrUnsupported }

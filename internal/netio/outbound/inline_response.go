@@ -3,7 +3,9 @@ package outbound
 import (
 	"bufio"
 	"bytes"
+	"io"
 	"net/http"
+	"net/http/httputil"
 	"net/textproto"
 	"slices"
 	"strconv"
@@ -25,6 +27,7 @@ const crlf = "\r\n"
 type responseParser struct {
 	statusLine string
 	lines      []parsedLine
+	sized      sizedBody // that of the last response
 }
 
 // A parsedLine is valid. Each is an allocation of its own, so that a stored value does not keep the rest of its head in memory.
@@ -43,7 +46,7 @@ func (p *responseParser) read(in *bufio.Reader, method string) (*Reply, error) {
 	first, lines, _ := bytes.Cut(head, []byte(crlf))
 	if r := new(Reply); whole && p.parseStatus(r, first) && p.parseLines(lines) && p.frame(r, method) {
 		_, _ = in.Discard(len(head) + len(crlf+crlf)) // these bytes are buffered
-		r.body = bodyOf(r, method, in)
+		r.body = p.bodyOf(r, method, in)
 		return r, nil
 	}
 	p.lines = nil
@@ -125,4 +128,16 @@ func (p *responseParser) frame(r *Reply, method string) (usual bool) {
 
 func mayHaveBody(r *Reply, method string) bool {
 	return method != http.MethodHead && r.StatusCode != http.StatusNoContent && r.StatusCode != http.StatusNotModified
+}
+
+// bodyOf returns the body that follows a usual head. It must not be read again after an error or its end.
+func (p *responseParser) bodyOf(r *Reply, method string, in *bufio.Reader) io.ReadCloser {
+	switch {
+	case !mayHaveBody(r, method), r.ContentLength == 0:
+		return http.NoBody
+	case r.ContentLength > 0:
+		p.sized.rest = io.LimitedReader{R: in, N: r.ContentLength}
+		return &p.sized
+	}
+	return &chunkedBody{chunks: httputil.NewChunkedReader(in), in: in}
 }

@@ -5,21 +5,8 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"net/http"
-	"net/http/httputil"
 	"net/textproto"
 )
-
-// bodyOf returns the body that follows a usual head. It must not be read again after an error or its end.
-func bodyOf(r *Reply, method string, in *bufio.Reader) io.ReadCloser {
-	switch {
-	case !mayHaveBody(r, method), r.ContentLength == 0:
-		return http.NoBody
-	case r.ContentLength > 0:
-		return &sizedBody{io.LimitedReader{R: in, N: r.ContentLength}}
-	}
-	return &chunkedBody{chunks: httputil.NewChunkedReader(in), in: in}
-}
 
 // A sizedBody reports its end together with its last bytes, so that the connection is free at once.
 type sizedBody struct{ rest io.LimitedReader }

@@ -1,26 +1,10 @@
-//go:build unix
+//go:build unix && !linux
 
 package outbound
 
-import (
-	"io"
-	"os"
-	"syscall"
-)
+import "syscall"
 
 const readsWithoutWaiting = true
 
-// readWithoutWaiting fails with [os.ErrDeadlineExceeded] if nothing has come, because TLS goes on after that
-// error. A real deadline in the past would not ask the system.
-func readWithoutWaiting(fd uintptr, b []byte) (int, error) {
-	n, err := syscall.Read(int(fd), b)
-	switch {
-	case err == syscall.EAGAIN:
-		return 0, os.ErrDeadlineExceeded
-	case err != nil:
-		return 0, err
-	case n == 0:
-		return 0, io.EOF
-	}
-	return n, nil
-}
+func receive(fd uintptr, b []byte) (int, error) { return syscall.Read(int(fd), b) }
+func send(fd uintptr, b []byte) (int, error)    { return syscall.Write(int(fd), b) }

@@ -11,12 +11,13 @@ import (
 // These calls cannot block, so they do not tell the scheduler. It would hand the core to another
 // thread whenever one takes some microseconds.
 
-func receive(fd int, b []byte) (int, error) {
+// Receive reads from a socket that does not block. b is not empty.
+func Receive(fd int, b []byte) (int, error) {
 	return result(unix.RawSyscall6(unix.SYS_RECVFROM, uintptr(fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), 0, 0, 0))
 }
 
-// send writes some bytes of buffers, of which the first is not empty.
-func send(fd int, buffers [][]byte) (int, error) {
+// Send writes some bytes of buffers, of which the first is not empty.
+func Send(fd int, buffers [][]byte) (int, error) {
 	if len(buffers) == 1 {
 		b := buffers[0]
 		return result(unix.RawSyscall6(unix.SYS_SENDTO, uintptr(fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), unix.MSG_NOSIGNAL, 0, 0))

@@ -58,7 +58,7 @@ func (c *Conn) read(b []byte, wait bool) (int, error) {
 		if err := c.begin(&c.in, wait); err != nil {
 			return 0, c.failure("read", err)
 		}
-		n, err := receive(c.fd, b)
+		n, err := Receive(c.fd, b)
 		c.mu.Lock()
 		// By epoll(7), a short read has emptied a stream socket.
 		emptied := err == unix.EAGAIN || 0 < n && n < len(b) && !c.hungUp
@@ -90,7 +90,7 @@ func (c *Conn) writeBuffers(buffers [][]byte) (written int64, err error) {
 		if err := c.begin(&c.out, true); err != nil {
 			return written, c.failure("write", err)
 		}
-		n, err := send(c.fd, buffers)
+		n, err := Send(c.fd, buffers)
 		c.end(&c.out, err != unix.EAGAIN)
 		if err != nil && err != unix.EAGAIN && err != unix.EINTR {
 			return written, c.failure("write", os.NewSyscallError("write", err))
