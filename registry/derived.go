@@ -26,6 +26,10 @@ type derived struct {
 	records    []*Record    // those in the value, which the budget holds for as long as the value
 	size       atomic.Int64 // bytes charged; 0: it is not kept
 	prev, next *derived     // in the budget's ring
+
+	// Most records have one value, whose set then needs no allocation.
+	alone derivedSet
+	self  [1]*derived
 }
 
 // A derivedSet has the values of one record. Readers take no lock, so a set is
@@ -33,6 +37,15 @@ type derived struct {
 type derivedSet struct {
 	budget *Budget // nil: none has held the record yet
 	values []*derived
+}
+
+// setWith returns the set of other values and d.
+func (d *derived) setWith(b *Budget, others []*derived) *derivedSet {
+	if len(others) > 0 {
+		return &derivedSet{b, append(slices.Clip(others), d)}
+	}
+	d.self[0], d.alone = d, derivedSet{b, d.self[:]}
+	return &d.alone
 }
 
 func (s *derivedSet) find(o *Owner) *derived {
@@ -66,10 +79,10 @@ func (d *derived) markUsed() {
 // Derive keeps a value with the record and returns it. If the owner keeps a
 // value already, it returns that one.
 //
-// If a [Budget] holds the record, it is charged what [SizeOf] finds in the value,
-// apart from the record's own documents. It may drop the value at any time, so
-// the owner must be able to compute it again. The value must not refer to anything
-// that others change. If it grows later, it needs a [Growth].
+// If a [Budget] holds the record, it is charged what a [Sized] value says, or what
+// [SizeOf] finds in any other, apart from the record's own documents. It may drop the
+// value at any time, so the owner must be able to compute it again. The value must not
+// refer to anything that others change. If it grows later, it needs a [Growth].
 func (r *Record) Derive(o *Owner, value any) any {
 	d := &derived{owner: o, value: value}
 	for {
@@ -77,14 +90,14 @@ func (r *Record) Derive(o *Owner, value any) any {
 		if kept := old.find(o); kept != nil {
 			return kept.value
 		}
-		next := &derivedSet{values: []*derived{d}}
+		var others []*derived
 		if old != nil {
 			if old.budget != nil {
 				return old.budget.keep(r, d)
 			}
-			next.values = slices.DeleteFunc(append(next.values, old.values...), func(e *derived) bool { return e != d && e.owner.gone.Load() })
+			others = slices.DeleteFunc(slices.Clone(old.values), func(e *derived) bool { return e.owner.gone.Load() })
 		}
-		if r.derived.CompareAndSwap(old, next) {
+		if r.derived.CompareAndSwap(old, d.setWith(nil, others)) {
 			return value
 		}
 	}
@@ -96,6 +109,13 @@ func (r *Record) budget() *Budget {
 		return s.budget
 	}
 	return nil
+}
+
+// A Sized value spares the budget the search by reflection, which is too slow for a value that each miss
+// derives. It must have no [Growth], and refer to no other record.
+type Sized interface {
+	// DerivedSize returns the bytes that the value takes beside its record.
+	DerivedSize() int
 }
 
 // A Growth is a field of a derived value that fills after [Record.Derive], which

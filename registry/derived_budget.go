@@ -84,7 +84,12 @@ func (b *Budget) releaseLocked(r *Record) {
 // keep is [Record.Derive] for a record of the budget.
 func (b *Budget) keep(r *Record, d *derived) any {
 	s := scale{of: r}
-	size := s.weigh(d.value) + allocated(int(unsafe.Sizeof(*d))) + allocated(int(unsafe.Sizeof(derivedSet{}))+8)
+	size := allocated(int(unsafe.Sizeof(*d)))
+	if sized, ok := d.value.(Sized); ok {
+		size += sized.DerivedSize()
+	} else {
+		size += s.weigh(d.value)
+	}
 	d.budget, d.of = b, r
 	for _, g := range s.growths {
 		g.of = d
@@ -112,7 +117,7 @@ func (b *Budget) keep(r *Record, d *derived) any {
 	d.size.Store(int64(size))
 	b.bytes.Add(int64(size))
 	b.linkLocked(d)
-	r.derived.Store(&derivedSet{b, append(slices.Clip(r.derived.Load().values), d)})
+	r.derived.Store(d.setWith(b, r.derived.Load().values))
 	return d.value
 }
 

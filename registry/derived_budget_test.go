@@ -106,3 +106,14 @@ func TestNothingStaysChargedAfterConcurrentUse(t *testing.T) {
 		t.Errorf("%d bytes are charged without a record", b.Bytes())
 	}
 }
+
+type saysItsSize struct{}
+
+func (saysItsSize) DerivedSize() int { return 4096 }
+
+func TestASizedValueIsChargedWhatItSays(t *testing.T) {
+	b, records := limited(1<<20, 1)
+	if records[0].Derive(new(registry.Owner), saysItsSize{}); b.Bytes() < 4096 || b.Bytes() > 4096+256 {
+		t.Errorf("%d bytes are charged for 4096", b.Bytes())
+	}
+}

@@ -33,11 +33,19 @@ func MetadataOf(m map[string]string) Metadata {
 
 // Get returns the value of a key and whether there is one.
 func (m Metadata) Get(key string) (string, bool) {
-	i, found := slices.BinarySearchFunc(m, key, func(p Pair, key string) int { return cmp.Compare(p.Key, key) })
-	if !found {
-		return "", false
+	for len(m) > 16 { // a short rest is scanned, because most keys differ in their length already
+		if half := len(m) / 2; key < m[half].Key {
+			m = m[:half]
+		} else {
+			m = m[half:]
+		}
 	}
-	return m[i].Value, true
+	for i := range m {
+		if m[i].Key == key {
+			return m[i].Value, true
+		}
+	}
+	return "", false
 }
 
 // All returns the keys and values, in the order of the keys.

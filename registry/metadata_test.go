@@ -2,6 +2,7 @@ package registry_test
 
 import (
 	"maps"
+	"strconv"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -41,5 +42,17 @@ func TestMetadataOutOfOrderAreNoticed(t *testing.T) {
 	}
 	for range (registry.Metadata{{"a", ""}, {"b", ""}}).All() {
 		break // the iterator must stop here
+	}
+}
+
+func TestLongMetadataHaveEachKeyAndNoOther(t *testing.T) {
+	var m registry.Metadata
+	for i := 100; i < 300; i += 2 {
+		m = append(m, registry.Pair{Key: strconv.Itoa(i), Value: strconv.Itoa(-i)})
+	}
+	for i := 100; i < 310; i++ {
+		if value, ok := m.Get(strconv.Itoa(i)); ok != (i%2 == 0 && i < 300) || ok && value != strconv.Itoa(-i) {
+			t.Errorf("%d: %q, %v", i, value, ok)
+		}
 	}
 }

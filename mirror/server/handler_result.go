@@ -31,8 +31,7 @@ func (r *result) size() int {
 	if r.verdict != nil {
 		return int(unsafe.Sizeof(*r)) + r.verdict.size()
 	}
-	h := r.head
-	size := int(unsafe.Sizeof(*h)) + len(h.lines) + len(h.exchange) + len(h.unpacked) + len(h.partial) + len(h.unchanged)
+	size := r.head.DerivedSize() + len(r.head.exchange)
 	if r.own != nil {
 		size += int(unsafe.Sizeof(*r.own)) + cap(r.own.Document)
 	}
@@ -189,7 +188,7 @@ func (r *result) makeHead(status int, header http.Header, inputs []*input) {
 		}
 	}
 	h.Fields.Sort()
-	exchange := linesOf(nil, h.Fields, func(name string) bool { return name != "Date" && mirror.IsPerExchange(name) })
+	exchange := string(appendLines(make([]byte, 0, 1<<10), nil, h.Fields, func(name string) bool { return name != "Date" && mirror.IsPerExchange(name) }))
 	h.writeLines(&mirror.Rule{})
 	h.exchange, r.head = exchange, h // with the request IDs, which only a record leaves out
 }

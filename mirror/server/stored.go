@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unsafe"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/headers"
@@ -28,6 +29,7 @@ type head struct {
 	unpacked     string // the lines for a client that gets the body unpacked
 	partial      string // those of status 206
 	unchanged    string // those of status 304
+	textSize     int    // of all these, which share one allocation
 	lastModified string
 	spillID      string   // see [bodies.Store.Pin]; "": the document is too short to count
 	file         *hotFile // nil: the document is too short
@@ -81,10 +83,12 @@ func (s *setup) headOf(rec *registry.Record) *head {
 func (h *head) writeLines(rule *mirror.Rule) {
 	set, fields := rule.ReplaceFields(h.Fields)
 	h.Fields = nil
-	h.date = linesOf(nil, fields, func(name string) bool { return name == "Date" })
-	h.exchange = linesOf(nil, fields, func(name string) bool {
+	text := appendLines(make([]byte, 0, 2<<10), nil, fields, func(name string) bool { return name == "Date" }) // it stays on the stack
+	date := len(text)
+	text = appendLines(text, nil, fields, func(name string) bool {
 		return name != "Date" && mirror.IsPerExchange(name) && !mirror.IsExchangeID(name)
 	})
+	exchange := len(text)
 	fields = slices.DeleteFunc(fields, func(f mirror.Field) bool { return mirror.IsPerExchange(f.Name) })
 	if h.Packed {
 		if h.negotiated = lists(fields, "Vary", "Accept-Encoding") || opaque(h.ETag) != h.ETag; h.negotiated { // see [rangeOf]
@@ -94,16 +98,34 @@ func (h *head) writeLines(rule *mirror.Rule) {
 			fields = append(fields, mirror.Field{Name: "Vary", Value: "Accept-Encoding"})
 			fields.Sort()
 		}
-		h.unpacked = linesOf(set, fields, func(name string) bool { return !slices.Contains(ofPacked, name) })
+		text = appendLines(text, set, fields, func(name string) bool { return !slices.Contains(ofPacked, name) })
 		if h.ETag != "" {
-			h.unpacked += "Etag: W/" + opaque(h.ETag) + "\r\n"
+			text = append(append(append(text, "Etag: W/"...), opaque(h.ETag)...), "\r\n"...)
 		}
 	}
-	h.lines = linesOf(set, fields, func(string) bool { return true })
-	if h.partial = h.lines; slices.ContainsFunc(fields, func(f mirror.Field) bool { return isChecksum(f.Name) }) {
-		h.partial = linesOf(set, fields, func(name string) bool { return !isChecksum(name) })
+	unpacked := len(text)
+	text = appendLines(text, set, fields, h.isOfUnchanged)
+	unchanged := len(text)
+	text = appendLines(text, set, fields, func(string) bool { return true })
+	lines, partial := len(text), unchanged
+	if slices.ContainsFunc(fields, func(f mirror.Field) bool { return isChecksum(f.Name) }) {
+		text, partial = appendLines(text, set, fields, func(name string) bool { return !isChecksum(name) }), lines
 	}
-	h.unchanged = linesOf(set, fields, h.isOfUnchanged)
+	all := string(text)
+	h.date, h.exchange, h.unpacked = all[:date], all[date:exchange], all[exchange:unpacked]
+	h.unchanged, h.lines, h.partial, h.textSize = all[unpacked:unchanged], all[unchanged:lines], all[partial:], len(all)
+}
+
+// DerivedSize implements [registry.Sized]. The strings of [mirror.Head] are those of the record.
+func (h *head) DerivedSize() int {
+	size := int(unsafe.Sizeof(*h)) + h.textSize + len(h.spillID) + cap(h.Unkeyed)*int(unsafe.Sizeof(""))
+	if h.file != nil {
+		size += int(unsafe.Sizeof(*h.file))
+	}
+	if h.detours != nil {
+		size += int(unsafe.Sizeof(*h.detours))
+	}
+	return size + size/16 // the allocator rounds up
 }
 
 // isOfUnchanged reports whether status 304 has a header. A browser refuses that status to a page of another origin without
@@ -118,9 +140,8 @@ func isChecksum(name string) bool {
 	return name == "Content-Digest" || name == "Content-Md5" || strings.HasPrefix(name, "X-Amz-Checksum-")
 }
 
-// linesOf returns the lines of all of set, and of the fields that keep chooses.
-func linesOf(set, fields []mirror.Field, keep func(name string) bool) string {
-	lines := make([]byte, 0, 1<<10) // it stays on the stack
+// appendLines appends the lines of all of set, and of the fields that keep chooses.
+func appendLines(lines []byte, set, fields []mirror.Field, keep func(name string) bool) []byte {
 	for _, f := range set {
 		lines = appendLine(lines, f.Name, trim(f.Value))
 	}
@@ -129,7 +150,7 @@ func linesOf(set, fields []mirror.Field, keep func(name string) bool) string {
 			lines = appendLine(lines, f.Name, trim(f.Value))
 		}
 	}
-	return string(lines)
+	return lines
 }
 
 // isArchive guesses that the origin would send a packed response to any client. The guess
