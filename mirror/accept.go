@@ -199,7 +199,7 @@ func (a accept) match(t mediaRange) int {
 // Preference returns [variant.Stored.Preference]. Of two types with the same q, one that the
 // request names comes before one that only a wildcard covers.
 func (n *Negotiation) Preference(rec *registry.Record) int {
-	closest, quality := parseAccept(n.shown.accept).judge(parseRange(cmp.Or(rec.MediaType, "application/octet-stream")))
+	closest, quality := parseAccept(n.shown.accept()).judge(parseRange(cmp.Or(rec.MediaType, "application/octet-stream")))
 	return quality*matchParameters + min(closest, matchType)
 }
 

@@ -254,8 +254,8 @@ func (n *Negotiation) OtherFormat(name string) (spelling string, differs bool) {
 		return "", false
 	}
 	fields := slices.DeleteFunc(slices.Clone(n.ticket.fields), func(f Field) bool { return f.Name == "Accept" })
-	fields = append(fields, Field{Name: "Accept", Value: theirs.accept})
-	other := n.naming[0].AppendName(nil, "/"+strings.TrimSuffix(n.shown.url, "#"), fields)
+	fields = append(fields, Field{Name: "Accept", Value: theirs.accept()})
+	other := n.naming.AppendName(nil, "/"+strings.TrimSuffix(n.shown.url, "#"), fields)
 	if theirs.head {
 		other = AppendHead(other)
 	}

@@ -20,8 +20,10 @@ type Negotiation struct {
 	name   string
 	shown  shown
 	urls   []string
-	ticket *Ticket    // nil: nothing is known of the request but its name, so no other name fits
-	naming []*Options // the present way, and the former
+	ownURL [1]string // the array of urls, unless there is a second
+	ticket *Ticket   // nil: nothing is known of the request but its name, so no other name fits
+	naming *Options  // those of the ticket
+	hides  bool      // the name has a digest of headers or of a credential
 
 	anyAgent  bool   // see [Negotiation.TakesOtherAgents]
 	strangers string // the name of the stranger's copy if that may answer too, or ""
@@ -31,19 +33,23 @@ type Negotiation struct {
 
 // A shown is what a [Spelling] says.
 type shown struct {
-	url    string // with its #
-	accept string
+	url    string   // with its #
+	ranges string   // of Accept, as the name has escaped them
 	others string   // the pairs of the other headers in Options.Vary
 	keys   []string // see [appendTokenKeys]
 	head   bool     // see [AppendHead]
 }
 
 func shownIn(name string) (s shown) {
-	path, pairs, _ := strings.Cut(Spelling(name), "#")
-	s.url = path + "#"
+	path, pairs, ok := strings.Cut(Spelling(name), "#")
+	if ok {
+		s.url = name[:len(path)+len("#")]
+	} else {
+		s.url = path + "#"
+	}
 	for pair := range strings.SplitSeq(pairs, "&") {
 		if text, ok := strings.CutPrefix(pair, "Accept="); ok {
-			s.accept, _ = url.PathUnescape(text) // AppendName has escaped it
+			s.ranges = text
 		} else if keys, ok := strings.CutPrefix(pair, signedKey+"="); ok {
 			s.keys = append(s.keys, keys)
 		} else if pair == headPair {
@@ -55,8 +61,13 @@ func shownIn(name string) (s shown) {
 	return s
 }
 
+func (s shown) accept() string {
+	accept, _ := url.PathUnescape(s.ranges) // AppendName has escaped it
+	return accept
+}
+
 func (s shown) sameAccept(other shown) bool {
-	return SameAccept([]string{cmp.Or(s.accept, "*/*")}, []string{cmp.Or(other.accept, "*/*")})
+	return s.ranges == other.ranges || SameAccept([]string{cmp.Or(s.accept(), "*/*")}, []string{cmp.Or(other.accept(), "*/*")})
 }
 
 // Negotiate returns the negotiation for the request whose ticket is in ctx. o are the options for a
@@ -66,11 +77,12 @@ func Negotiate(ctx context.Context, name string, o *Options) *Negotiation {
 	if t := n.ticket; t != nil && t.relayed {
 		n.ticket = cmp.Or(o, &Options{Vary: Defaults().Vary, Provenance: t.from}).TicketOf(ctx, name)
 	}
-	if n.urls = []string{n.shown.url}; n.ticket == nil {
+	if n.ownURL[0], n.urls = n.shown.url, n.ownURL[:]; n.ticket == nil {
 		return n
 	}
-	n.naming = []*Options{n.ticket.options, n.ticket.options.formerly()}
-	n.anyAgent = n.naming[0].ContentOfName(name) == ContentIndex
+	n.naming = n.ticket.options
+	n.hides = IsPrivate(name) || n.naming.First(RoleHashed, n.ticket.fields) != ""
+	n.anyAgent = n.naming.ContentOfName(name) == ContentIndex
 	if rest, ns := CutNamespace(n.ticket.Target); ns != "" && rest+"#" == "/"+n.shown.url {
 		n.urls = append(n.urls, n.ticket.Target[1:]+"#")
 	} else if HasSecret(n.ticket.Target) && Abbreviated(n.ticket.Target)+"#" == "/"+n.shown.url { // as releases up to 0.8 have stored it
@@ -100,7 +112,7 @@ func (n *Negotiation) TraitsOf(rec *registry.Record) variant.Traits {
 	if n.ticket == nil || n.ticket.Visit == (Visit{}) {
 		return variant.Traits{Kind: KindOf(rec)}
 	}
-	return TraitsOf(rec, n.naming[0].Head(rec))
+	return TraitsOf(rec, n.naming.Head(rec))
 }
 
 // TakesOtherAgents reports whether an outage may serve a response that varies by User-Agent alone to any client.
@@ -116,20 +128,26 @@ func (n *Negotiation) Visit(spelling string, lookUp func(name string) *registry.
 	if n.ticket == nil {
 		return
 	}
-	o := n.naming[0]
-	name := n.complete(o, []byte(spelling))
+	o := n.naming
+	name, former := spelling, spelling
+	if n.hides {
+		name, former = n.complete(o, []byte(spelling)), n.complete(o.formerly(), []byte(spelling))
+	}
 	if rec := lookUp(name); rec != nil {
 		if unkeyed := o.Head(rec).Unkeyed; len(unkeyed) > 0 {
 			lookUp(n.complete(o, AppendSelection([]byte(spelling), SelectionOf(unkeyed, n.ticket.fields))))
 		}
 	}
-	if former := n.complete(n.naming[1], []byte(spelling)); former != name {
+	if former != name {
 		lookUp(former)
 	}
 }
 
 // complete appends what the request's name has of the headers that it does not show.
 func (n *Negotiation) complete(o *Options, name []byte) string {
+	if !n.hides {
+		return string(name)
+	}
 	fields := slices.Clone(n.ticket.fields) // a fetch may read them while they are sorted
 	switch {
 	case !IsPrivate(n.name):
@@ -145,10 +163,10 @@ func (n *Negotiation) complete(o *Options, name []byte) string {
 // SelectedName returns the name under which its own requests look for a record that has had the name of this request,
 // or "" if that is unknown.
 func (n *Negotiation) SelectedName(rec *registry.Record) string {
-	if n.ticket == nil || n.naming[0].Former {
+	if n.ticket == nil || n.naming.Former {
 		return ""
 	}
-	o := n.naming[0]
+	o := n.naming
 	return n.complete(o, AppendSelection([]byte(Spelling(n.name)), o.Head(rec).Selection))
 }
 
@@ -157,8 +175,8 @@ func (n *Negotiation) FormerName() string {
 	if n.ticket == nil {
 		return n.name
 	}
-	o := n.naming[1]
-	name := o.AppendName(nil, "/"+strings.TrimSuffix(n.urls[len(n.urls)-1], "#"), n.ticket.fields)
+	o := n.naming.formerly()
+	name := o.AppendName(make([]byte, 0, 512), "/"+strings.TrimSuffix(n.urls[len(n.urls)-1], "#"), n.ticket.fields)
 	if IsPlain(n.name) {
 		name = AppendPlain(name)
 	}
@@ -167,7 +185,7 @@ func (n *Negotiation) FormerName() string {
 
 // MayHit reports whether a fresh response of another name could spare a client the fetch. A former name counts only for one of this node.
 func (n *Negotiation) MayHit() bool {
-	return n.ticket != nil && (n.naming[0].GoesByVary() || n.shown.head || !n.ticket.checked && n.FormerName() != n.name)
+	return n.ticket != nil && (n.naming.GoesByVary() || n.shown.head || !n.ticket.checked && n.FormerName() != n.name)
 }
 
 // Fit judges a record of any name.
@@ -179,9 +197,9 @@ func (n *Negotiation) Fit(rec *registry.Record) variant.Fit {
 		return variant.FitNone
 	}
 	if rec.Key.Name == n.strangers {
-		return n.naming[0].FitOfStrangers(n.ticket.fields, rec)
+		return n.naming.FitOfStrangers(n.ticket.fields, rec)
 	}
-	o, h, theirs := n.naming[0], n.headOf(rec), shownIn(rec.Key.Name)
+	o, h, theirs := n.naming, n.headOf(rec), shownIn(rec.Key.Name)
 	switch sameAccept := theirs.sameAccept(n.shown); {
 	case h == nil || !slices.Contains(n.urls, theirs.url) || theirs.others != n.shown.others, !slices.EqualFunc(theirs.keys, n.shown.keys, shareKey):
 		return variant.FitNone
@@ -208,9 +226,9 @@ func (n *Negotiation) FitOfSibling(rec *registry.Record) variant.Fit {
 
 // headOf returns the head of a response that was made for the request's other headers, or nil.
 func (n *Negotiation) headOf(rec *registry.Record) *Head {
-	for _, o := range n.naming {
+	for _, o := range [...]*Options{n.naming, n.naming.formerly()} {
 		h, spelling := o.Head(rec), []byte(Spelling(rec.Key.Name))
-		named := rec.Key.Name == n.name && o == n.naming[0] || rec.Key.Name == n.complete(o, spelling)
+		named := rec.Key.Name == n.name && o == n.naming || rec.Key.Name == n.complete(o, spelling)
 		if !named && rec.Key.Name != n.complete(o, AppendSelection(spelling, h.Selection)) {
 			continue
 		}
@@ -230,16 +248,16 @@ func (n *Negotiation) headOf(rec *registry.Record) *Head {
 // may only say that the origin lacks the other's format.
 func (n *Negotiation) accepts(h *Head, theirs shown) bool {
 	t := parseRange(cmp.Or(h.Get("Content-Type"), "application/octet-stream"))
-	switch ours := parseAccept(n.shown.accept); {
+	switch ours := parseAccept(n.shown.accept()); {
 	case IsRedirect(h.Status):
-		sameTarget := isOfContainerRegistry("/"+n.shown.url) || namesContent(n.name) || ours.follows(parseAccept(theirs.accept))
+		sameTarget := isOfContainerRegistry("/"+n.shown.url) || namesContent(n.name) || ours.follows(parseAccept(theirs.accept()))
 		return sameTarget && !h.VariesBy("Accept")
 	case h.Status != http.StatusOK:
 		return false
 	case namesContent(n.name):
 		return ours.match(t) > matchNone
 	default:
-		return ours.takes(t, parseAccept(theirs.accept))
+		return ours.takes(t, parseAccept(theirs.accept()))
 	}
 }
 
@@ -262,7 +280,7 @@ func (n *Negotiation) Selects(rec *registry.Record) bool {
 
 // IsForOthers reports whether a response was made for other values of the harmless headers in its Vary.
 func (n *Negotiation) IsForOthers(rec *registry.Record) bool {
-	return n.ticket != nil && !n.naming[0].Head(rec).Selected(n.ticket.fields)
+	return n.ticket != nil && !n.naming.Head(rec).Selected(n.ticket.fields)
 }
 
 // IsForOtherTenant is IsForOthers for values of a header that only Options.Forward makes harmless, and that may say who asks.
@@ -270,7 +288,7 @@ func (n *Negotiation) IsForOtherTenant(rec *registry.Record) bool {
 	if !n.IsForOthers(rec) {
 		return false
 	}
-	o := n.naming[0]
+	o := n.naming
 	h := o.Head(rec)
 	mayNameTenant := func(name string) bool { return name != "Accept-Language" && !o.isHarmless(Field{Name: name}) }
 	return h.Selection != Selection{} && slices.ContainsFunc(h.Unkeyed, mayNameTenant)
@@ -281,7 +299,7 @@ func (n *Negotiation) IsForInsiders(rec *registry.Record) bool {
 	if !n.IsForOthers(rec) {
 		return false
 	}
-	o := n.naming[0]
+	o := n.naming
 	h := o.Head(rec)
 	return h.Audience == ForAddress && o.ContentOfName(rec.Key.Name) != ContentNone && o.unkeyed(h.Values("Vary")) == nil
 }

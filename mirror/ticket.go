@@ -91,22 +91,41 @@ type Own struct {
 
 type ticketKey struct{}
 
+// A ticketContext holds a new ticket and its result, so that all three take one allocation.
+type ticketContext struct {
+	context.Context
+	ticket Ticket
+	back   privateResult
+}
+
+func (c *ticketContext) Value(key any) any {
+	if key == (ticketKey{}) {
+		return &c.ticket
+	}
+	return c.Context.Value(key)
+}
+
 // NewTicket returns a context for the lookup of a name, and its ticket. The ticket has
 // copies of the harmless headers, and of those that the name shows or has hashed. The caller must
 // call [Ticket.Take] when the lookup has returned.
 func (o *Options) NewTicket(ctx context.Context, name string, h Fields) (context.Context, *Ticket) {
-	t := &Ticket{name: strings.Clone(name), from: o.Provenance, options: o, former: o.Former, fields: Fields{{Name: "Accept-Encoding", Value: "identity"}}, back: new(privateResult)}
+	brought := append(make(Fields, 0, usualFields), Field{Name: "Accept-Encoding", Value: "identity"})
 	if h.AcceptsGzip() {
-		t.fields[0].Value = "gzip"
+		brought[0].Value = "gzip"
 	}
 	brings := [...]bool{RoleHarmless: true, RoleVary: true, RoleHashed: HasHeaders(name) || IsPrivate(name), RoleCredential: IsPrivate(name), RoleHandled: false}
 	for _, f := range h {
 		if brings[o.RoleOf(f)] {
-			t.fields = append(t.fields, Field{Name: strings.Clone(f.Name), Value: strings.Clone(f.Value), Spelling: f.Spelling})
+			brought = append(brought, f)
 		}
 	}
-	return context.WithValue(ctx, ticketKey{}, t), t
+	c := &ticketContext{Context: ctx}
+	c.ticket = Ticket{name: strings.Clone(name), from: o.Provenance, options: o, former: o.Former, fields: slices.Clip(brought.Clone()), back: &c.back}
+	return c, &c.ticket
 }
+
+// Name returns the name that the ticket is for. It aliases no buffer of the caller.
+func (t *Ticket) Name() string { return t.name }
 
 // WithTicketOfName returns a context with the ticket of a client that sends only the headers which a
 // name shows. ok is false if no such client has this name.

@@ -43,7 +43,7 @@ func (c *conn) fieldsForOrigin() mirror.Fields {
 	return fields
 }
 
-// selectingFields is [conn.fieldsForOrigin] for a hit. The result is valid until the next call.
+// selectingFields is [conn.fieldsForOrigin] without an allocation. The result is valid until the next call.
 func (t *transaction) selectingFields(guest access.Guest) mirror.Fields {
 	if !t.getsAddress() {
 		return t.request.fields

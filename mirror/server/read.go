@@ -222,17 +222,17 @@ func (c *conn) fetch() found {
 
 // lookUp makes a lookup with a ticket of its own, which a fetch may keep.
 func (c *conn) lookUp(ctx context.Context, purpose mirror.Purpose) (got found) {
-	q := &registry.Query{Name: strings.Clone(c.query.Name), MaxAge: c.query.MaxAge, Private: c.query.Private,
-		Timeout: c.setup.Timeout, Aside: purpose != mirror.ToAnswer}
-	ctx, ticket := c.setup.NewTicket(ctx, q.Name, c.fieldsForOrigin())
+	ctx, ticket := c.setup.NewTicket(ctx, c.query.Name, c.selectingFields(c.guest))
 	ticket.Purpose, ticket.Visit, ticket.BesideProxies = purpose, c.visit(), c.setup.trustsProxies
-	if mirror.IsAbbreviated(q.Name) || c.inner.isKeyed() {
+	if mirror.IsAbbreviated(c.query.Name) || c.inner.isKeyed() {
 		ticket.Target = strings.Clone(c.request.target)
 	} else if ns := c.route.namespace; ns != "" {
 		ticket.Target = c.request.target + "?ns=" + ns
 	}
-	got.Answer, got.err = c.guest.Lookup(ctx, q)
-	got.own, got.final = ticket.TakeAll(), true
+	q := c.query
+	c.query = registry.Query{Name: ticket.Name(), MaxAge: q.MaxAge, Private: q.Private, Timeout: c.setup.Timeout, Aside: purpose != mirror.ToAnswer}
+	got.Answer, got.err = c.guest.Lookup(ctx, &c.query)
+	c.query, got.own, got.final = q, ticket.TakeAll(), true
 	return got
 }
 
