@@ -16,6 +16,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/subscription"
 	"github.com/edgecache/edgecache/internal/base/boottime"
 	"github.com/edgecache/edgecache/internal/base/workers"
+	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -106,7 +107,8 @@ func (c *Cache) makeParts() {
 	}
 	c.peers = newPeers(core, c.disk)
 	c.entries = &entries{core: core, disk: c.disk}
-	c.fills = &fills{core: core, disk: c.disk, peers: c.peers, entries: c.entries, refresher: c.refresher, workers: workers.New(&c.wg, c.ctx.Done())}
+	c.fills = &fills{core: core, disk: c.disk, peers: c.peers, entries: c.entries, refresher: c.refresher, workers: workers.New(&c.wg, c.ctx.Done()),
+		forClient: shared.WithUse(c.ctx, func() bool { return true }), rechecking: shared.Recheck(c.ctx)}
 	c.lists = &lists{core: core, fills: c.fills}
 	c.watches = &watches{core: core, peers: c.peers, entries: c.entries, fills: c.fills, lists: c.lists, refresher: c.refresher, unsettled: make(chan struct{}, 1)}
 	c.fence = &fence{core: core, journal: journal, disk: c.disk, peers: c.peers, entries: c.entries, fills: c.fills}
@@ -264,9 +266,10 @@ type sourceMode interface {
 	// store returns what the callers of the flight get. It calls fills.storeReply, now or later.
 	store(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome
 
-	// callAdapter makes one call of a member to the source, and noteResult keeps its result for operators.
+	// callAdapter makes one call of a member to the source.
 	callAdapter(ctx context.Context, f *flight, have *registry.Record) (*registry.Record, error)
-	noteResult(f *flight, r *reply)
+	// noteResult keeps the result of such a call for operators, and returns reply.firsthand for it.
+	noteResult(f *flight, r reply) (firsthand bool)
 }
 
 // chooseMode gives a new upstream its mode, and the settings that follow from that.

@@ -26,6 +26,7 @@ type core struct {
 	subs    *subscription.Hub
 	notices *notices
 	times   timekeeper
+	timers  timers
 	stats   counters
 
 	ups atomic.Pointer[upstreams]
@@ -85,8 +86,8 @@ func (c *core) spawn(f func()) bool {
 // at the given cache time, or when ctx ends or the cache closes.
 func (c *core) awaitDone(ctx context.Context, done <-chan struct{}, until time.Duration) bool {
 	if left := until - c.now(); left > 0 {
-		timer := time.NewTimer(left)
-		defer timer.Stop()
+		timer := c.timers.start(left)
+		defer c.timers.stop(timer)
 		select {
 		case <-done:
 		case <-timer.C:
@@ -100,6 +101,24 @@ func (c *core) awaitDone(ctx context.Context, done <-chan struct{}, until time.D
 	default:
 		return false
 	}
+}
+
+// timers bound the waits of lookups. Nearly all end early, so they are used again.
+type timers struct{ idle sync.Pool }
+
+func (ts *timers) start(d time.Duration) *time.Timer {
+	t, ok := ts.idle.Get().(*time.Timer)
+	if !ok {
+		return time.NewTimer(d)
+	}
+	t.Reset(d)
+	return t
+}
+
+// stop takes a timer back. The caller must not use it afterwards.
+func (ts *timers) stop(t *time.Timer) {
+	t.Stop()
+	ts.idle.Put(t)
 }
 
 // timeOf returns the time of this process at a cache time.

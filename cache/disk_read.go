@@ -531,8 +531,8 @@ func (d *disk) lookupResponse(ctx context.Context, u *upstream, q *registry.Quer
 
 // awaitRead waits until the given cache time, or for a place in a semaphore, which may be nil.
 func (d *disk) awaitRead(ctx context.Context, r *diskRead, places chan<- struct{}, until time.Duration) (ended, placed bool) {
-	timer := time.NewTimer(until - d.now())
-	defer timer.Stop()
+	timer := d.timers.start(until - d.now())
+	defer d.timers.stop(timer)
 	select {
 	case <-timer.C:
 		return false, false

@@ -13,7 +13,6 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/workers"
-	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -27,6 +26,8 @@ type fills struct {
 	refresher *refresher
 	workers   *workers.Pool
 	batch     workers.Batch
+	// These end with the cache, see [fills.baseFor].
+	forClient, rechecking context.Context
 	// announce tells subscribers that a flight ended, and begins a watch if
 	// needed.
 	announce func(u *upstream, key registry.Key, held *entry, out outcome)
@@ -163,17 +164,43 @@ func (fs *fills) startLocked(ctx context.Context, f *flight, w wanted, held *ent
 	if _, ok := batchOf(ctx); ok {
 		f.singled = make(chan struct{})
 	}
-	ctx = w.explain(ctx, held)
-	flying, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the flight outlives its first caller, and each of its steps has its own time limit
-	unhook := context.AfterFunc(fs.ctx, cancel)
+	f.detached = detached{fs.baseFor(w, held), ctx}
+	flying, cancel := context.WithCancel(&f.detached) // each step of the flight has its own time limit
 	f.cancel = cancel
 	if fs.flights[key] == nil && !w.hidden {
 		fs.flights[key] = f
 	}
 	fs.workers.Go(func() {
-		defer func() { unhook(); cancel(); u.calls.Done() }()
+		defer func() { cancel(); u.calls.Done() }()
 		fs.runFlight(flying, f, h)
 	})
+}
+
+// baseFor returns a context that ends with the cache, and tells the source whether a recent download of all
+// names will do. It does for a spare copy, or a client that reads all of them would cost a download for each.
+func (fs *fills) baseFor(w wanted, held *entry) context.Context {
+	switch {
+	case held != nil && held.flags.Load()&woken != 0:
+	case w.client.IsValid() && w.client != anyPeer:
+		return fs.forClient
+	case held != nil && held.empties > 0:
+		return fs.rechecking
+	}
+	return fs.ctx
+}
+
+// A detached context lets a flight outlive its first caller, and still has the values of that caller.
+type detached struct {
+	context.Context
+	caller context.Context
+}
+
+// Value asks the caller last, because package context finds by a value what ends a context.
+func (d *detached) Value(key any) any {
+	if v := d.Context.Value(key); v != nil {
+		return v
+	}
+	return d.caller.Value(key)
 }
 
 // runFlight fills a key: disk, fetch, store.
@@ -301,6 +328,7 @@ type flight struct {
 	anyFresh bool // each caller takes a fresh entry from disk in place of a fetch; the order lock protects it
 
 	receiving *receiving // the order lock protects it; nil: no body is arriving
+	detached  detached   // the parent of its context
 
 	mirrorFlight
 	batchFlight
@@ -380,19 +408,6 @@ func (w *wanted) takesAnyFresh() bool {
 	return sawNothing && w.notBefore == 0 && w.offer == nil
 }
 
-// explain returns a context that tells the source whether a recent download of all names will do.
-// It does for a spare copy, or a client that reads all of them would cost a download for each.
-func (w *wanted) explain(ctx context.Context, held *entry) context.Context {
-	switch {
-	case held != nil && held.flags.Load()&woken != 0:
-	case w.client.IsValid() && w.client != anyPeer:
-		return shared.WithUse(ctx, func() bool { return true })
-	case held != nil && held.empties > 0:
-		return shared.Recheck(ctx)
-	}
-	return ctx
-}
-
 // mustFetch, as wanted.seen, demands a fetch whatever entry memory holds.
 var mustFetch = new(entry)
 
@@ -444,8 +459,8 @@ func (fs *fills) await(ctx context.Context, f *flight, until time.Duration) bool
 	if left <= 0 {
 		return false
 	}
-	timer := time.NewTimer(left)
-	defer timer.Stop()
+	timer := fs.timers.start(left)
+	defer fs.timers.stop(timer)
 	select {
 	case <-f.done:
 		return true
@@ -605,7 +620,7 @@ func (fs *fills) awaitOverdue(ctx context.Context, f *flight, h holding, r reply
 			return r, asOf
 		}
 	}
-	u.mode.noteResult(f, &c.reply)
+	c.reply.firsthand = u.mode.noteResult(f, c.reply)
 	return fs.renewIfOld(ctx, f, h.have, c.reply)
 }
 

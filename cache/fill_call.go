@@ -314,6 +314,21 @@ func (fs *fills) callUntilOverdue(ctx context.Context, f *flight, have *registry
 	return fs.leaveOverdue(f, c, cancel)
 }
 
+// newCall returns the context for one call of the source, in a single allocation.
+func (f *flight) newCall(ctx context.Context) *registry.Call {
+	c := &struct {
+		registry.Call
+		prepaid outbound.Prepayment
+	}{}
+	c.prepaid.Context, c.Context, c.Pacer = ctx, &c.prepaid, f
+	return &c.Call
+}
+
+// Pace implements [registry.Pacer].
+func (f *flight) Pace(ctx context.Context, timeout time.Duration) {
+	f.up.paceOne(ctx, &f.ticket, timeout)
+}
+
 // call looks the flight's name up in the source.
 func (fs *fills) call(ctx context.Context, f *flight, have *registry.Record, limit time.Duration) reply {
 	u := f.up
@@ -321,10 +336,9 @@ func (fs *fills) call(ctx context.Context, f *flight, have *registry.Record, lim
 	if r.try {
 		ctx = shared.Try(ctx)
 	}
-	call, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	call, spared := registry.Sparing(u.pacing(call, &f.ticket))
-	call, meter := registry.MeterAge(call)
+	call := f.newCall(ctx)
 	r.asked = fs.now()
 	rec, err := callSource(fs.core, u, func() (*registry.Record, error) {
 		return u.mode.callAdapter(call, f, have)
@@ -346,8 +360,8 @@ func (fs *fills) call(ctx context.Context, f *flight, have *registry.Record, lim
 		r.err = u.failure(call, err)
 	}
 	r.received = fs.now()
-	r.setAge(meter.Read(), r.received)
-	r.spared = spared()
+	r.setAge(call.Age.Read(), r.received)
+	r.spared = call.Spared.Load()
 	if r.spared {
 		u.callLimiter().Refund()
 	}
@@ -370,7 +384,7 @@ func (fs *fills) noteReply(f *flight, r *reply) {
 	default:
 		f.up.observe(r.received, f.callOf(r))
 	}
-	f.up.mode.noteResult(f, r)
+	r.firsthand = f.up.mode.noteResult(f, *r)
 	fs.stats.countFill(r)
 }
 
@@ -582,7 +596,7 @@ func (fs *fills) askDownload(ctx context.Context, f *flight, have *registry.Reco
 	default:
 		return r, false
 	}
-	u.mode.noteResult(f, &r)
+	r.firsthand = u.mode.noteResult(f, r)
 	fs.stats.countFill(&r)
 	return r, true
 }

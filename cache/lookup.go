@@ -399,8 +399,12 @@ func (f *found) outcome(name string) registry.Outcome {
 
 // failure returns the error of a lookup that did not find the name.
 func (f *found) failure(name, registryName string) error {
-	return &registry.LookupError{Name: strings.Clone(name), Err: f.sentinel(), RetryAfter: f.retryIn,
-		Registries: []registry.Outcome{f.outcome(registryName)}}
+	both := &struct { // a server's first look at each miss ends here
+		err  registry.LookupError
+		said [1]registry.Outcome
+	}{said: [...]registry.Outcome{f.outcome(registryName)}}
+	both.err = registry.LookupError{Name: strings.Clone(name), Err: f.sentinel(), RetryAfter: f.retryIn, Registries: both.said[:]}
+	return &both.err
 }
 
 // sentinel returns the error of package registry that tells why the name was

@@ -216,7 +216,7 @@ func (m *mirrorMode) callAdapter(ctx context.Context, f *flight, have *registry.
 }
 
 // noteResult notes no data error: a URL may hold a secret, and one that fails says nothing of the origin's data.
-func (*mirrorMode) noteResult(_ *flight, r *reply) { r.firsthand = r.err == nil }
+func (*mirrorMode) noteResult(_ *flight, r reply) (firsthand bool) { return r.err == nil }
 
 func (m *mirrorMode) store(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome {
 	asOf = m.applyImplicitPurge(ctx, f, h, &r, asOf)

@@ -193,8 +193,9 @@ func (*recordMode) callAdapter(ctx context.Context, f *flight, have *registry.Re
 	return f.up.Source.Lookup(ctx, f.up.upstreamName(f.key.Name), have)
 }
 
-func (m *recordMode) noteResult(f *flight, r *reply) {
-	f.up.dataErrors.noteReply(f.key.Name, r, r.err != nil && !m.peers.owns(f.up, f.key.Name))
+func (m *recordMode) noteResult(f *flight, r reply) (firsthand bool) {
+	f.up.dataErrors.noteReply(f.key.Name, &r, r.err != nil && !m.peers.owns(f.up, f.key.Name))
+	return false
 }
 
 func (m *recordMode) store(_ context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome {

@@ -200,7 +200,7 @@ const nameVariable = "{name}"
 
 // upstreamName returns the name to ask the registry for.
 func (u *upstream) upstreamName(name string) string {
-	if u.Ask == "" {
+	if u.Ask == "" || u.Ask == nameVariable {
 		return name
 	}
 	return strings.ReplaceAll(u.Ask, nameVariable, name)

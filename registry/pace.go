@@ -7,9 +7,18 @@ import (
 
 type paceKey struct{}
 
+// A Pacer does the work of [Pace] for one registry.
+type Pacer interface {
+	Pace(ctx context.Context, timeout time.Duration)
+}
+
+type pacerFunc func(ctx context.Context, timeout time.Duration)
+
+func (f pacerFunc) Pace(ctx context.Context, timeout time.Duration) { f(ctx, timeout) }
+
 // Pacing returns a context for a call of a source, in which [Pace] calls pace.
 func Pacing(ctx context.Context, pace func(ctx context.Context, timeout time.Duration)) context.Context {
-	return context.WithValue(ctx, paceKey{}, pace)
+	return context.WithValue(ctx, paceKey{}, pacerFunc(pace))
 }
 
 // Pace counts a request against the registry's rate, and among its calls. The engine
@@ -19,7 +28,7 @@ func Pacing(ctx context.Context, pace func(ctx context.Context, timeout time.Dur
 // Pace returns when the request's turn has come, after timeout, or when ctx ends. A
 // request that goes ahead of its turn still uses it up, so that later ones wait longer.
 func Pace(ctx context.Context, timeout time.Duration) {
-	if pace, ok := ctx.Value(paceKey{}).(func(context.Context, time.Duration)); ok {
-		pace(ctx, timeout)
+	if pacer, ok := ctx.Value(paceKey{}).(Pacer); ok {
+		pacer.Pace(ctx, timeout)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"hash/maphash"
 	"math/bits"
 	"sync/atomic"
+	"unsafe"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -71,7 +72,7 @@ func (fs *keyFilters) add(key string) {
 	// In the other order, both loads could miss a filter that is just becoming whole.
 	for _, f := range [...]*keyFilter{fs.next.Load(), fs.whole.Load()} {
 		if f != nil {
-			f.addKey([]byte(key))
+			f.addKey(unsafe.Slice(unsafe.StringData(key), len(key)))
 		}
 	}
 }

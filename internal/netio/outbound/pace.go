@@ -14,9 +14,21 @@ import (
 
 type prepaidKey struct{}
 
-// Prepaid returns a context whose first request has had its turn and is counted, as that of a lookup.
-func Prepaid(ctx context.Context) context.Context {
-	return context.WithValue(ctx, prepaidKey{}, new(atomic.Bool))
+// A Prepayment is a context whose first request has had its turn and is counted, as that of a lookup.
+type Prepayment struct {
+	context.Context
+	used atomic.Bool
+}
+
+// Prepaid returns a [Prepayment].
+func Prepaid(ctx context.Context) context.Context { return &Prepayment{Context: ctx} }
+
+// Value implements [context.Context].
+func (p *Prepayment) Value(key any) any {
+	if key == (prepaidKey{}) {
+		return &p.used
+	}
+	return p.Context.Value(key)
 }
 
 // Pace is [registry.Pace] for code that calls it before every request, whether of a lookup or a watch.
