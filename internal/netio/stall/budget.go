@@ -7,6 +7,7 @@
 package stall
 
 import (
+	"cmp"
 	"container/heap"
 	"io"
 	"sync"
@@ -53,7 +54,7 @@ func (b *Budget) count(e *entry, since time.Time, bytes int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.removeLocked(e)
-	if e.dropped {
+	if e.owner().dropped {
 		return
 	}
 	// A few large requests can turn the whole budget over within one round trip. So a client
@@ -61,11 +62,23 @@ func (b *Budget) count(e *entry, since time.Time, bytes int) {
 	e.bytes = min(bytes, limit/fewest)
 	e.due = since.Add(grace * Overhead / time.Duration(max(bytes, Overhead)))
 	heap.Push(&b.waiting, e)
-	for b.held += e.bytes; b.held > limit; b.dropped++ {
-		slowest := b.waiting[0]
-		b.removeLocked(slowest)
-		slowest.dropped = true
-		go reset(slowest.conn) // closing may wait, or need a lock that the caller holds
+	for b.held += e.bytes; b.held > limit; {
+		b.dropLocked(b.waiting[0])
+	}
+}
+
+func (b *Budget) drop(e *entry) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.dropLocked(e)
+}
+
+func (b *Budget) dropLocked(e *entry) {
+	b.removeLocked(e)
+	if e = e.owner(); !e.dropped {
+		e.dropped = true
+		b.dropped++
+		go reset(e.conn) // closing may wait, or need a lock that the caller holds
 	}
 }
 
@@ -93,12 +106,15 @@ func reset(conn io.Closer) {
 // An entry is a client as the budget sees it.
 type entry struct {
 	conn    io.Closer
+	whole   *entry // has conn and dropped, if this is a part; otherwise nil
 	bytes   int
 	due     time.Time // the client with the earliest is dropped first
 	index   int       // in the queue
 	queued  bool
 	dropped bool
 }
+
+func (e *entry) owner() *entry { return cmp.Or(e.whole, e) }
 
 // A queue implements [heap.Interface].
 type queue []*entry

@@ -30,6 +30,15 @@ type Client struct {
 	timer   *time.Timer
 }
 
+// Part returns a further account of the same connection, for one of several things that wait at once. The
+// connection is closed if any of its accounts is the slowest. Any goroutine may call Part.
+func (c *Client) Part() *Client {
+	if c == nil {
+		return nil
+	}
+	return &Client{budget: c.budget, entry: entry{whole: c.entry.owner()}}
+}
+
 // Wait counts the client from now until Done, with so many bytes beside the [Overhead]. It is for memory that
 // grows as fast as a client can send.
 func (c *Client) Wait(bytes int) {
