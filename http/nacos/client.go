@@ -123,7 +123,7 @@ func (s *Server) request(_ any, ctx context.Context, read func(any) error, _ grp
 	if err != nil {
 		return nil, err
 	}
-	return cl.answer(ctx, &p), nil
+	return queuedAnswer{cl.answer(ctx, &p), cl}, nil
 }
 
 // stream serves the stream on which the node asks and the client answers. The

@@ -18,7 +18,7 @@
 //
 //	server.go, options.go, places.go  the two ports, settings, namespaces and groups
 //	routes.go, requests.go, call.go   the HTTP routes, the gRPC requests, a checked request
-//	client*.go, handover.go           a gRPC connection and its send timeout; draining
+//	client*.go, handover.go           a gRPC connection, its send timeout and its stalls; draining
 //	naming*.go, follower.go           services and instances; pushes to subscribers
 //	config*.go                        configurations, their cache key and renewal
 //	agent*.go, mcp*.go                agent cards and MCP servers

@@ -20,12 +20,12 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/edgecache/edgecache/http/nacos/kept"
 	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/certs"
-	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
 
 const (
@@ -134,16 +134,16 @@ func (s *Server) newWeb() *http.Server {
 
 func (s *Server) newRPC(secure *tls.Config) *grpc.Server {
 	l := s.control.Limits()
-	options := []grpc.ServerOption{
-		grpc.ForceServerCodec(rpc.Codec{}), grpc.WaitForHandlers(true), grpc.ConnectionTimeout(silence),
+	creds := insecure.NewCredentials()
+	if secure != nil {
+		creds = credentials.NewTLS(secure)
+	}
+	g := grpc.NewServer(
+		grpc.Creds(budgeted{creds}), grpc.ForceServerCodecV2(codec{}), grpc.WaitForHandlers(true), grpc.ConnectionTimeout(silence),
 		grpc.MaxConcurrentStreams(mostStreams), grpc.MaxRecvMsgSize(s.mostBody()), grpc.MaxHeaderListSize(uint32(l.Header)),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: silence, Timeout: silence, MaxConnectionIdle: cmp.Or(l.Idle, math.MaxInt64)}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
-	}
-	if secure != nil {
-		options = append(options, grpc.Creds(credentials.NewTLS(secure)))
-	}
-	g := grpc.NewServer(options...)
+	)
 	g.RegisterService(&grpc.ServiceDesc{ServiceName: "Request", Methods: []grpc.MethodDesc{{MethodName: "request", Handler: s.request}}}, nil)
 	g.RegisterService(&grpc.ServiceDesc{ServiceName: "BiRequestStream", Streams: []grpc.StreamDesc{{
 		StreamName: "requestBiStream", ClientStreams: true, ServerStreams: true, Handler: s.stream,
