@@ -26,7 +26,7 @@ func (n *Node) newFreezes(cfg *config.Config) {
 	if n.disk != nil {
 		o.FormerDir = filepath.Join(cfg.Node.DataDir, "freezes")
 		of.FS, of.Dir = vfs.Default, filepath.Join(cfg.Node.DataDir, "history")
-		of.Room, of.Spare = int64(cfg.Store.MaxBytes)/historyPart, n.disk.Spare
+		of.Room, of.Spare, of.Notes = int64(cfg.Store.MaxBytes)/historyPart, n.disk.Spare, n.disk
 	}
 	if !cfg.IsLeaf() {
 		o.History = history.New(of)

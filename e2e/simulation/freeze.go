@@ -18,7 +18,7 @@ import (
 func (p *process) newKeeper(of *cache.Options) {
 	o := freeze.Options{Node: p.node.name, Store: p.store, Logger: slog.New(slog.DiscardHandler)}
 	if !p.node.isLeaf() {
-		o.History = former.New(former.Options{FS: p.node.disk, Dir: "/history", Keep: time.Hour, Room: 1 << 30, Logger: o.Logger})
+		o.History = former.New(former.Options{FS: p.node.disk, Dir: "/history", Keep: time.Hour, Room: 1 << 30, Notes: p.store, Logger: o.Logger})
 		m := callingMember{member{p}}
 		o.Members, of.Members, of.Replaced = m, m, o.History.Replaced
 	}

@@ -67,7 +67,7 @@ func startWith(t *testing.T, disk *vfs.MemFS, isLeaf bool, o freeze.Options) *no
 	of := cache.Defaults()
 	of.Journal = o.Store
 	if !isLeaf {
-		o.History = history.New(history.Options{FS: disk, Dir: "/history", Keep: time.Hour, Room: 1 << 20, Logger: quiet})
+		o.History = history.New(history.Options{FS: disk, Dir: "/history", Keep: time.Hour, Room: 1 << 20, Notes: o.Store, Logger: quiet})
 		of.Replaced = o.History.Replaced
 	}
 	n.Keeper = freeze.New(o)

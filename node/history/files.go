@@ -52,6 +52,7 @@ type files struct {
 
 	waiting []*batch // what the files lack, the oldest first
 	purging batch    // the purges among that, as far as the files lack them too
+	noted   []string // the notes of purges that are still in the store
 }
 
 // A batch has frames of one minute that are still to be written.
@@ -151,8 +152,11 @@ func (f *files) update(events []event, sums map[minute]map[string]sum, wanted mi
 	if p := &f.purging; len(f.waiting) == 0 || p.minute < wanted || f.append(p.minute, p.frames, true) == nil {
 		*p = batch{}
 	}
-	err = errors.Join(err, f.dropBefore(wanted, hasGap))
-	if err != nil && !f.failing {
+	errDrop := f.dropBefore(wanted, hasGap)
+	if errDrop == nil && len(f.purging.frames) == 0 {
+		f.forgetNotes()
+	}
+	if err = errors.Join(err, errDrop); err != nil && !f.failing {
 		f.Logger.Warn("history: it cannot be written, so its changes wait in memory", "err", err)
 	}
 	f.failing = err != nil
@@ -198,8 +202,7 @@ func frameOf(e *event) []byte {
 	case 0:
 		return nil
 	case framePurge:
-		inv := &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{*e.purged}}
-		return appendFrame(nil, e.kind, registry.AppendInvalidation(nil, inv))
+		return appendFrame(nil, e.kind, e.purge)
 	}
 	return appendFrame(nil, e.kind, registry.AppendEntry(nil, &e.entry))
 }
@@ -254,12 +257,10 @@ func (f *files) syncNames() (err error) {
 
 // dropBefore notes the new beginning first, so that a crash leaves no history with a gap. If only time has
 // passed and no file goes, the folder's beginning is still true, so an idle node writes nothing.
-// While the files lack a purge, the folder names a beginning after it, so that no crash brings its records back.
 func (f *files) dropBefore(since minute, hasGap bool) (err error) {
 	old := slices.DeleteFunc(f.ordered(0), func(id fileID) bool { return id.minute >= since })
-	noted := max(since, f.purging.minute+1)
-	if noted != f.since && (f.since == 0 || hasGap || len(old) > 0 || noted > since || noted < f.since) {
-		if err = f.noteSince(noted); err != nil {
+	if since != f.since && (f.since == 0 || hasGap || len(old) > 0) {
+		if err = f.noteSince(since); err != nil {
 			return err
 		}
 	}
@@ -296,9 +297,11 @@ func (f *files) erase() {
 	if f.since != 0 || len(f.sizes) > 0 {
 		if err := f.FS.RemoveAll(f.Dir); err != nil {
 			f.Logger.Warn("history: it is off, and its files cannot be removed", "err", err)
+			f.noted = nil // the notes stay for the next start
 		}
 		f.since, f.sizes, f.current = 0, map[fileID]int64{}, fileID{}
 	}
+	f.forgetNotes()
 }
 
 // read calls visit for each frame, also for those that wait. place counts the frames.
@@ -342,41 +345,4 @@ func nextFrame(in io.Reader, fileSize int64) []byte {
 		return nil
 	}
 	return frame
-}
-
-// purges are hard invalidations with the last places at which they stand.
-type purges struct {
-	byName map[string]map[registry.Selector]int // by the name in lower case; "" has the wide ones
-}
-
-func (f *files) purges() (purges, error) {
-	p := purges{map[string]map[registry.Selector]int{}}
-	return p, f.read(func(_ minute, place int, kind byte, content []byte) error {
-		if kind != framePurge {
-			return nil
-		}
-		inv, err := registry.ParseInvalidation(content)
-		if err != nil {
-			return err
-		}
-		s := inv.Selectors[0]
-		name := strings.ToLower(s.Key.Name)
-		if p.byName[name] == nil {
-			p.byName[name] = map[registry.Selector]int{}
-		}
-		p.byName[name][s] = place
-		return nil
-	})
-}
-
-// cover reports whether a purge after a place covers a record.
-func (p purges) cover(c Cache, place int, rec *registry.Record) bool {
-	for _, name := range []string{strings.ToLower(rec.Key.Name), ""} {
-		for s, at := range p.byName[name] {
-			if at > place && c.Covers(s, rec) {
-				return true
-			}
-		}
-	}
-	return false
 }

@@ -9,7 +9,8 @@
 // the spare copies show a collapse that no client has seen (cache/warm_sweep.go).
 //
 // A deletion is kept with its time, because another member may have missed it, and still have the record. An
-// operator's hard invalidation is kept too, and voids the earlier records that it covers.
+// operator's hard invalidation is kept too, and voids the earlier records that it covers. Until the files have it, it
+// is a note in the store (purges.go).
 //
 // Each minute with changes has one file, to which one goroutine appends (files.go). Memory has only the healthy
 // instances of each service, and a sum for each minute and registry (minutes.go).
@@ -51,6 +52,7 @@ type Options struct {
 	Keep   time.Duration // 0: there is no history
 	Room   int64         // how many bytes the files may have
 	Spare  func() int64  // how many more bytes the disk can take now; nil: enough
+	Notes  Notes         // nil: the files do not outlast the process
 	Logger *slog.Logger
 }
 
@@ -58,7 +60,6 @@ type Options struct {
 type History struct {
 	cache Cache
 	doubt atomic.Uint64 // the change to a record with a lower index may be lost, by a crash or a long shortage
-	wake  chan struct{}
 	stop  context.CancelFunc
 	ended sync.WaitGroup
 
@@ -67,15 +68,15 @@ type History struct {
 	writing sync.Mutex // protects files, and is taken before mu
 	files   files
 
-	mu      sync.Mutex // protects the fields below
-	keep    time.Duration
-	since   minute // the earliest at which all changes are known
-	minute  minute // of seen
-	seen    map[registry.Key]struct{}
-	queue   []event
-	written chan struct{} // closed when the present queue is in the files
-	sums    sums
-	hasAny  bool // a record has been kept that a hard invalidation may have to void
+	mu     sync.Mutex // protects the fields below
+	keep   time.Duration
+	since  minute // the earliest at which all changes are known
+	minute minute // of seen
+	seen   map[registry.Key]struct{}
+	queue  []event
+	noted  []string // the notes of the purges in queue
+	sums   sums
+	hasAny bool // a record has been kept that a hard invalidation may have to void
 }
 
 // An event is a frame for the file of its minute. Without a kind, only the sums of that minute have changed.
@@ -83,13 +84,13 @@ type event struct {
 	minute minute
 	kind   byte
 	entry  registry.Entry
-	purged *registry.Selector
+	purge  []byte // the content of a framePurge
 }
 
 // New returns a history that takes changes at once, and writes them once it is open.
 func New(o Options) *History {
 	now := minuteOf(time.Now())
-	return &History{wake: make(chan struct{}, 1), files: files{Options: o}, keep: o.Keep, since: now + 1, written: make(chan struct{}), hasAny: true,
+	return &History{files: files{Options: o}, keep: o.Keep, since: now + 1, hasAny: true,
 		sums: sums{byMinute: map[minute]map[string]sum{}, byRegistry: map[string]*tally{}}}
 }
 
@@ -98,6 +99,7 @@ func (h *History) Open(c Cache) {
 	h.cache = c
 	h.doubt.Store(c.NextIndex())
 	h.since, h.hasAny = h.files.open(h.since, h.sums.restore)
+	h.restorePurges()
 	var ctx context.Context
 	ctx, h.stop = context.WithCancel(context.Background())
 	h.ended.Go(func() { h.run(ctx) })
@@ -168,32 +170,6 @@ func (h *History) enqueueLocked(e event) {
 	h.queue = append(h.queue, e)
 }
 
-// purgeWait is how long a hard invalidation waits for a slow disk.
-const purgeWait = 200 * time.Millisecond
-
-// Purge voids the records so far that some selectors cover. It waits briefly until the files say so too,
-// so that no record comes back after kill -9.
-func (h *History) Purge(selectors []registry.Selector) {
-	h.mu.Lock()
-	if !h.hasAny || h.keep == 0 {
-		h.mu.Unlock()
-		return
-	}
-	for i := range selectors {
-		h.enqueueLocked(event{minute: h.nowLocked(), kind: framePurge, purged: &selectors[i]})
-	}
-	written := h.written
-	h.mu.Unlock()
-	select {
-	case h.wake <- struct{}{}:
-	default: // a wake-up is pending already
-	}
-	select {
-	case <-written:
-	case <-time.After(purgeWait):
-	}
-}
-
 func (h *History) run(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -201,7 +177,6 @@ func (h *History) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-h.wake:
 		case <-tick.C:
 		}
 		h.flush()
@@ -213,7 +188,7 @@ func (h *History) flush() {
 	h.writing.Lock()
 	defer h.writing.Unlock()
 	h.mu.Lock()
-	queue, written, now := h.queue, h.written, minuteOf(time.Now())
+	queue, noted, now := h.queue, h.noted, minuteOf(time.Now())
 	changed := map[minute]map[string]sum{}
 	for _, e := range queue {
 		if changed[e.minute] == nil {
@@ -221,17 +196,17 @@ func (h *History) flush() {
 		}
 	}
 	since, isOff := max(h.since, now-minute(h.keep/time.Minute)), h.keep == 0
-	h.queue, h.written = nil, make(chan struct{})
+	h.queue, h.noted = nil, nil
 	h.mu.Unlock()
 
 	hasLost := false
+	h.files.noted = append(h.files.noted, noted...)
 	if isOff {
 		h.files.erase()
 		since = now + 1
 	} else if since, hasLost = h.files.update(queue, changed, since); hasLost {
 		h.doubt.Store(h.cache.NextIndex())
 	}
-	close(written)
 
 	h.mu.Lock()
 	defer h.mu.Unlock()

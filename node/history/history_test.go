@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -36,11 +37,12 @@ type member struct {
 	mu       sync.Mutex
 	records  map[string]*registry.Record
 	verified map[string]int64 // of the records that nothing keeps fresh
+	notes    map[string]string
 }
 
 func inBubble(t *testing.T, room int64, test func(m *member)) {
 	synctest.Test(t, func(*testing.T) {
-		m := &member{fs: vfs.NewCrashableMem(), room: room, clock: registry.NewClock(time.Now, 0), records: map[string]*registry.Record{}}
+		m := &member{fs: vfs.NewCrashableMem(), room: room, clock: registry.NewClock(time.Now, 0), records: map[string]*registry.Record{}, notes: map[string]string{}}
 		time.Sleep(30 * 365 * 24 * time.Hour) // indexes count from 2020
 		m.open()
 		defer func() { m.Close() }()
@@ -49,7 +51,7 @@ func inBubble(t *testing.T, room int64, test func(m *member)) {
 }
 
 func (m *member) open() {
-	m.History = history.New(history.Options{FS: errorfs.Wrap(m.fs, errorfs.InjectorFunc(m.refuse)), Dir: "/history", Keep: time.Hour, Room: m.room, Spare: m.spare,
+	m.History = history.New(history.Options{FS: errorfs.Wrap(m.fs, errorfs.InjectorFunc(m.refuse)), Dir: "/history", Keep: time.Hour, Room: m.room, Spare: m.spare, Notes: m,
 		Logger: slog.New(slog.DiscardHandler)})
 	m.Open(m)
 }
@@ -69,10 +71,26 @@ func (m *member) refuse(op errorfs.Op) error {
 }
 
 func (m *member) crash() {
+	synctest.Wait()
 	left := m.fs.CrashClone(vfs.CrashCloneCfg{RNG: rand.New(rand.NewPCG(1, 1))})
+	notes := m.Notes("")
 	m.Close()
-	m.fs = left
+	m.fs, m.notes = left, notes
 	m.open()
+}
+
+func (m *member) Notes(string) map[string]string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return maps.Clone(m.notes)
+}
+
+func (m *member) SetNotes(notes map[string]string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.Copy(m.notes, notes)
+	maps.DeleteFunc(m.notes, func(_, text string) bool { return text == "" })
+	return nil
 }
 
 func (m *member) Records(_ registry.FreezeScope, visit func(*registry.Entry)) error {
@@ -397,7 +415,7 @@ func TestAShortageLosesNoHistory(t *testing.T) {
 }
 
 func TestAPurgeOnAFullDiskOutlastsACrash(t *testing.T) {
-	for failsWrites, want := range map[bool]string{false: "b9", true: "too early"} {
+	for _, failsWrites := range []bool{false, true} {
 		inBubble(t, 1<<20, func(m *member) {
 			m.set("a", 9)
 			m.set("b", 9)
@@ -408,10 +426,44 @@ func TestAPurgeOnAFullDiskOutlastsACrash(t *testing.T) {
 			m.isShort.Store(true)
 			m.isFull.Store(failsWrites)
 			m.Purge([]registry.Selector{{Key: registry.Key{Name: "a"}}})
+			for range 2 {
+				m.crash()
+				m.wantAt(t, before, "b9")
+				nextMinute()
+			}
+			m.isShort.Store(false)
+			m.isFull.Store(false)
+			if nextMinute(); len(m.Notes("")) > 0 {
+				t.Errorf("the store still has %q", m.Notes(""))
+			}
 			m.crash()
-			m.wantAt(t, before, want)
+			m.wantAt(t, before, "b9")
 		})
 	}
+}
+
+func TestAStartRepeatsOnlyThePurgesThatTheFilesLack(t *testing.T) {
+	inBubble(t, 1<<20, func(m *member) {
+		purge := []registry.Selector{{Key: registry.Key{Name: "a"}}}
+		m.set("a", 9)
+		first := nextMinute()
+		m.set("a", 5)
+		m.isFull.Store(true)
+		m.Purge(purge)
+		notes := m.Notes("")
+		m.isFull.Store(false)
+		second := nextMinute()
+		m.set("a", 1)
+		nextMinute()
+		_ = m.SetNotes(notes) // as if the crash had lost their deletion
+		m.crash()
+		m.wantAt(t, first, "")
+		m.wantAt(t, second, "a5")
+		m.isFull.Store(true)
+		m.Purge(purge)
+		m.crash()
+		m.wantAt(t, second, "")
+	})
 }
 
 func TestChangesThatFindNoMemoryCostOnlyTheirOwnNames(t *testing.T) {
