@@ -66,6 +66,7 @@ func (k *Keeper) Faults() (faults []fault.Fault) {
 			c.Registry, c.Before, c.At.Format("15:04 MST"), remainder(c))
 		faults = append(faults, fault.WithRemedy(fault.RegistryCollapsed, c.Registry, what, "if they still run, serve them again with `"+k.command(c)+"`"))
 	}
+	excess := k.excess()
 	for _, f := range k.inForce() {
 		kind, remedy := fault.Frozen, "when `edgecache history --registry "+f.Registry+"` shows that the registry is right, run `edgecache unfreeze"+flagsOf(f.FreezeScope)
 		if time.Until(f.Until) < warnBefore {
@@ -76,7 +77,7 @@ func (k *Keeper) Faults() (faults []fault.Fault) {
 			remedy = "a member can end or extend that"
 		}
 		what := fmt.Sprintf("a freeze serves %s as of %s until %s", f.FreezeScope, f.At.UTC().Format("15:04 MST"), f.Until.UTC().Format("15:04 MST"))
-		faults = append(faults, fault.WithRemedy(kind, f.Registry, what, remedy))
+		faults = append(faults, fault.WithRemedy(kind, f.Registry, what+excess, remedy))
 	}
 	return faults
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
@@ -96,6 +97,9 @@ func (k *Keeper) Freeze(ctx context.Context, r registry.FreezeRequest) (report r
 		return report, err
 	}
 	report.Missing = k.missing(r.FreezeScope, entries)
+	k.fitting <- struct{}{}
+	fitted := sync.OnceFunc(func() { <-k.fitting })
+	defer fitted()
 	if entries = k.fitMemory(&report, &r, entries); len(entries) == 0 && report.Unfitting > 0 {
 		return report, refuse("no service of %s fits into the cache.memory of %s, which all freezes share; more memory expected, or narrower freezes", r.FreezeScope, registry.Size(k.cache.MemoryLimit()))
 	}
@@ -113,6 +117,7 @@ func (k *Keeper) Freeze(ctx context.Context, r registry.FreezeRequest) (report r
 		return report, nil
 	}
 	id := k.commit(&r, &f, &snapshot{entries, pack(entries)})
+	fitted()
 	err = k.confirm(ctx, id, r.Wait, &report)
 	return report, err
 }

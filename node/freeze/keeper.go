@@ -2,6 +2,7 @@ package freeze
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -45,6 +46,7 @@ type Keeper struct {
 	leaf    leaf
 
 	adopting chan struct{} // allows one new state from elsewhere at a time, so that a snapshot is fetched once
+	fitting  chan struct{} // allows one command at a time to take memory, so that no two count on the same room
 
 	mu        sync.Mutex // protects the fields below
 	state     state
@@ -61,7 +63,7 @@ type Keeper struct {
 
 // New returns a keeper that must be opened before its cache is.
 func New(o Options) *Keeper {
-	k := &Keeper{Options: o, wake: make(chan struct{}, 1), adopting: make(chan struct{}, 1), state: newState(), stored: newState(),
+	k := &Keeper{Options: o, wake: make(chan struct{}, 1), adopting: make(chan struct{}, 1), fitting: make(chan struct{}, 1), state: newState(), stored: newState(),
 		snapshots: map[uint64]*snapshot{}, sizes: map[uint64]int{}, layered: map[string]bool{}}
 	k.ctx, k.stop = context.WithCancel(context.Background())
 	k.members.init(k)
@@ -289,6 +291,21 @@ func (k *Keeper) sizeLocked(id uint64) int {
 		k.sizes[id] = size
 	}
 	return size
+}
+
+// excess says how much memory the freezes need if this node has too little, and is empty otherwise. The node holds them
+// whole all the same. If it left names out, it would serve the damage that a confirmed command has undone everywhere else.
+func (k *Keeper) excess() string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	size := 0
+	for id := range k.state.freezes {
+		size += k.sizeLocked(id)
+	}
+	if size <= k.cache.FrozenLimit() {
+		return ""
+	}
+	return fmt.Sprintf(", and all freezes take %s here, which is too much for the cache.memory of %s", registry.Size(size>>10<<10), registry.Size(k.cache.MemoryLimit()))
 }
 
 // Refresh lays the freezes over the cache again, after its registries have changed.

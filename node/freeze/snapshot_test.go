@@ -2,8 +2,11 @@ package freeze_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -122,6 +125,69 @@ func TestAllFreezesTogetherKeepToTheMemory(t *testing.T) {
 		}
 		if r := n.freeze(registry.FreezeRequest{FreezeScope: first.Freeze.FreezeScope, Extend: true}); r.Freeze.Services != first.Freeze.Services {
 			t.Errorf("%d of %d services are extended", r.Freeze.Services, first.Freeze.Services)
+		}
+	})
+}
+
+func TestFreezesAtTheSameTimeShareTheMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		other := &partner{node: start(t, vfs.NewMem(), false)}
+		n := startWith(t, vfs.NewMem(), false, freeze.Options{Members: distant{other}})
+		for i := range 80 {
+			n.put(fmt.Sprint("ab"[i%2:][:1], i), 60)
+		}
+		n.setMemory(1 << 20)
+		var commands sync.WaitGroup
+		var unfitting [2]int
+		for i, prefix := range []string{"a", "b"} {
+			commands.Go(func() {
+				r, _ := n.Freeze(t.Context(), registry.FreezeRequest{FreezeScope: registry.FreezeScope{Prefix: prefix}, Wait: registry.LevelLocal})
+				unfitting[i] = r.Unfitting
+			})
+		}
+		if commands.Wait(); len(n.Freezes()) != 2 || max(unfitting[0], unfitting[1]) < min(unfitting[0], unfitting[1])+10 {
+			t.Errorf("%d freezes have left out %v services", len(n.Freezes()), unfitting)
+		}
+	})
+}
+
+// A distant member takes its time for each call.
+type distant struct{ *partner }
+
+func (d distant) Call(ctx context.Context, member uint64, request []byte) ([]byte, error) {
+	time.Sleep(10 * time.Millisecond)
+	return d.partner.Call(ctx, member, request)
+}
+
+func (n *node) setMemory(bytes registry.Size) {
+	of := cache.Defaults()
+	of.Memory, of.StaleIfError = bytes, 3*time.Hour
+	of.Registries = []cache.Registry{{Name: "r", Type: "fake", Kind: registry.KindService, Source: n.source, Watch: true}}
+	must(n.t, n.cache.Reload(of.Registries, of))
+}
+
+func TestANodeWithTooLittleMemoryHoldsAFreezeWholeAndSaysSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t, vfs.NewMem(), false)
+		setAll := func(instances int) {
+			for i := range 12 {
+				n.put(fmt.Sprint("s", i), instances)
+			}
+		}
+		setAll(500)
+		time.Sleep(time.Minute)
+		at := time.Now()
+		setAll(499)
+		n.freeze(registry.FreezeRequest{At: at})
+		const excess = "too much for the cache.memory of 1MiB"
+		if got := fmt.Sprint(n.Faults()); strings.Contains(got, "cache.memory") {
+			t.Errorf("with enough memory: %s", got)
+		}
+		if n.setMemory(1 << 20); !strings.Contains(fmt.Sprint(n.Faults()), excess) {
+			t.Errorf("got %v", n.Faults())
+		}
+		for i := range 12 {
+			n.want(fmt.Sprint("s", i), -1, "500 frozen")
 		}
 	})
 }
