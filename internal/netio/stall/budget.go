@@ -54,13 +54,15 @@ func (b *Budget) count(e *entry, since time.Time, bytes int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.removeLocked(e)
-	if e.owner().dropped {
+	owner := e.owner()
+	if owner.dropped {
 		return
 	}
 	// A few large requests can turn the whole budget over within one round trip. So a client
-	// gets a head start, which is the longer the less it holds.
+	// gets a head start, which is the longer the less its whole connection holds.
 	e.bytes = min(bytes, limit/fewest)
-	e.due = since.Add(grace * Overhead / time.Duration(max(bytes, Overhead)))
+	e.due = since.Add(grace * Overhead / time.Duration(max(owner.total+bytes, Overhead)))
+	owner.total += e.bytes
 	heap.Push(&b.waiting, e)
 	for b.held += e.bytes; b.held > limit; {
 		b.dropLocked(b.waiting[0])
@@ -76,7 +78,7 @@ func (b *Budget) drop(e *entry) {
 func (b *Budget) dropLocked(e *entry) {
 	b.removeLocked(e)
 	if e = e.owner(); !e.dropped {
-		e.dropped = true
+		e.dropped, b.held = true, b.held-e.total // its other parts must cost no further client its connection
 		b.dropped++
 		go reset(e.conn) // closing may wait, or need a lock that the caller holds
 	}
@@ -89,9 +91,12 @@ func (b *Budget) remove(e *entry) {
 }
 
 func (b *Budget) removeLocked(e *entry) {
-	if e.queued {
-		heap.Remove(&b.waiting, e.index)
-		b.held -= e.bytes
+	if !e.queued {
+		return
+	}
+	heap.Remove(&b.waiting, e.index)
+	if owner := e.owner(); !owner.dropped {
+		b.held, owner.total = b.held-e.bytes, owner.total-e.bytes
 	}
 }
 
@@ -106,8 +111,9 @@ func reset(conn io.Closer) {
 // An entry is a client as the budget sees it.
 type entry struct {
 	conn    io.Closer
-	whole   *entry // has conn and dropped, if this is a part; otherwise nil
+	whole   *entry // has conn, total and dropped, if this is a part; otherwise nil
 	bytes   int
+	total   int       // the bytes of this entry and its parts in the queue
 	due     time.Time // the client with the earliest is dropped first
 	index   int       // in the queue
 	queued  bool

@@ -124,6 +124,34 @@ func TestStalledStreamsCostOneConnectionAndSpareAnUpload(t *testing.T) {
 	})
 }
 
+func TestAFloodOfSmallStreamsSparesAnUpload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := stall.NewBudget(func() int { return 32 << 20 })
+		dial := func() *caller {
+			c := new(client)
+			c.Client = b.Client(c)
+			return call(t, c, 32<<10)
+		}
+		uploads := dial()
+		uploads.do(uploads.sends.WriteHeaders(head(1, false)))
+		uploads.do(uploads.sends.WriteData(1, false, message(10<<20, 0)))
+		for range 30 {
+			for range 4 {
+				uploads.do(uploads.sends.WriteData(1, false, make([]byte, 16<<10)))
+			}
+			pass(10 * time.Millisecond)
+			stalls := dial()
+			for stream := uint32(1); stream < 200; stream += 2 {
+				stalls.do(stalls.sends.WriteHeaders(head(stream, false)))
+			}
+		}
+		synctest.Wait()
+		if held, dropped := b.Stats(); dropped == 0 || held < b.Limit()*3/4 || uploads.closed.Load() {
+			t.Errorf("%d are dropped, and %d bytes are left; the upload is closed: %t", dropped, held, uploads.closed.Load())
+		}
+	})
+}
+
 func TestTinyFramesDoNotGetPastTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, all := clients(1)
