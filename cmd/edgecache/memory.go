@@ -27,11 +27,16 @@ const (
 	rateWindow                = 8 * time.Second
 	garbageFloor              = 112 << 20
 	usualPercent, mostPercent = 100, 400
+	// Go lets a heap double so that it collects seldom. But a collection costs by the bytes
+	// that it scans for pointers, and bodies have none. So a large heap gets garbagePerScanned
+	// bytes for each of those, and at least garbageFloor. leastPercent pays for the sweep.
+	garbagePerScanned = 2
+	leastPercent      = 10
 )
 
 // A memoryLimit makes Go collect garbage early when the process nears its budget, or
 // the memory that it may use. Otherwise Go lets the heap double, and the system kills
-// the node for garbage. Far below the budget, it lets a busy node collect late.
+// the node for garbage. Below the budget, it allows garbage by what a collection costs.
 type memoryLimit struct {
 	mu      sync.Mutex // protects the fields below
 	off     bool
@@ -89,15 +94,29 @@ func (l *memoryLimit) adjust() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.off {
-		inUse := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
-		metrics.Read(inUse)
-		debug.SetMemoryLimit(int64(l.limitFor(inUse[0].Value.Uint64(), inUse[1].Value.Uint64()+inUse[2].Value.Uint64())))
-		now, allocated := time.Now(), inUse[3].Value.Uint64()
-		l.rate = averageRate(l.rate, allocated-l.allocated, now.Sub(l.adjusted))
-		l.setPercentLocked(percentFor(inUse[0].Value.Uint64(), l.rate))
-		l.adjusted, l.allocated = now, allocated
+		h, now := readHeap(), time.Now()
+		debug.SetMemoryLimit(int64(l.limitFor(h.live, h.other)))
+		l.rate = averageRate(l.rate, h.allocated-l.allocated, now.Sub(l.adjusted))
+		l.setPercentLocked(percentFor(h.live, h.scanned, l.rate))
+		l.adjusted, l.allocated = now, h.allocated
 	}
 	return !l.off
+}
+
+// A heap has Go's figures, in bytes.
+type heap struct {
+	live      uint64 // after the last collection
+	scanned   uint64 // what a collection searches for pointers, also in stacks
+	other     uint64 // what no collection frees, besides the live data
+	allocated uint64 // since the start
+}
+
+func readHeap() heap {
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"},
+		{Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+	metrics.Read(samples)
+	at := func(i int) uint64 { return samples[i].Value.Uint64() }
+	return heap{live: at(0), scanned: at(1), other: at(2) + at(3), allocated: at(4)}
 }
 
 func (l *memoryLimit) setPercentLocked(percent int) {
@@ -113,12 +132,14 @@ func averageRate(rate float64, allocated uint64, within time.Duration) float64 {
 	return (rate*(window-within).Seconds() + float64(allocated)) / window.Seconds()
 }
 
-// percentFor returns by how much a live heap may grow, if the process allocates so many bytes
-// a second. It moves in steps, because each change stops the world.
-func percentFor(live uint64, rate float64) int {
-	const step = 25
-	percent := 100 * uint64(min(rate, garbageFloor)) / max(live, 1) / step * step
-	return int(min(max(percent, usualPercent), mostPercent))
+// percentFor returns by how much a live heap may grow, if a collection scans so many bytes, and
+// the process allocates so many a second. It moves in steps, because each change stops the world.
+func percentFor(live, scanned uint64, rate float64) int {
+	const step = 5
+	live = max(live, 1) // it is 0 before the first collection
+	forCost := min(max(garbagePerScanned*scanned, garbageFloor), live)
+	garbage := max(forCost, uint64(min(rate, garbageFloor)))
+	return int(min(max(100*garbage/live/step*step, leastPercent), mostPercent))
 }
 
 // limitFor returns the limit for a live heap, and other memory that no collection

@@ -66,15 +66,46 @@ func TestTheBudgetGivesWayToLiveData(t *testing.T) {
 
 func TestASmallHeapMayHaveMoreGarbage(t *testing.T) {
 	for live, want := range map[uint64]int{0: 400, 10: 400, 56: 200, 88: 125, 112: 100, 4000: 100} {
-		if got := percentFor(live<<20, 1<<30); got != want {
+		if got := percentFor(live<<20, live<<20, 1<<30); got != want {
 			t.Errorf("%d MiB are live: the heap may grow by %d %%, want %d", live, got, want)
 		}
 	}
 }
 
+func TestALargeHeapGetsGarbageByWhatACollectionScans(t *testing.T) {
+	for _, c := range []struct {
+		live, scanned uint64
+		want          int
+	}{{100, 5, 100}, {280, 20, 40}, {280, 100, 70}, {280, 200, 100}, {4000, 400, 20}, {4000, 10, 10}} {
+		for _, rate := range []float64{0, 1 << 30} {
+			if got := percentFor(c.live<<20, c.scanned<<20, rate); got != c.want && (rate == 0 || c.live<<20 > garbageFloor) {
+				t.Errorf("%+v at %g bytes a second: the heap may grow by %d %%", c, rate, got)
+			}
+		}
+	}
+}
+
+func TestGoDoesNotCountBodiesAsScanned(t *testing.T) {
+	const size = 32 << 20
+	collected := func() heap {
+		runtime.GC()
+		return readHeap()
+	}
+	before := collected()
+	body := make([]byte, size)
+	withBody := collected()
+	pointers := make([]*byte, size/8)
+	withBoth := collected()
+	runtime.KeepAlive(body)
+	runtime.KeepAlive(pointers)
+	if withBody.live < size || withBody.scanned > before.scanned+size/2 || withBoth.scanned < size/2 {
+		t.Errorf("%+v at first, %+v with a body, and %+v with pointers too", before, withBody, withBoth)
+	}
+}
+
 func TestAQuietNodeKeepsLittleGarbage(t *testing.T) {
 	for perSecond, want := range map[uint64]int{0: 100, 20: 100, 40: 200, 80: 400, 1000: 400} {
-		if got := percentFor(20<<20, averageRate(1<<30, 10*perSecond<<20, 10*time.Second)); got != want {
+		if got := percentFor(20<<20, 0, averageRate(1<<30, 10*perSecond<<20, 10*time.Second)); got != want {
 			t.Errorf("%d MiB a second: a heap of 20 MiB may grow by %d %%, want %d", perSecond, got, want)
 		}
 	}
@@ -84,7 +115,7 @@ func TestOnlyALastingLoadGetsMoreGarbage(t *testing.T) {
 	var rate float64
 	for second := range 10 {
 		rate = averageRate(rate, 150<<20, time.Second)
-		if got := percentFor(20<<20, rate); second == 0 && got != usualPercent || second == 9 && got != mostPercent {
+		if got := percentFor(20<<20, 0, rate); second == 0 && got != usualPercent || second == 9 && got != mostPercent {
 			t.Errorf("after %d s of load, the heap may grow by %d %%", second+1, got)
 		}
 	}
