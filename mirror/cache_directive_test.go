@@ -25,7 +25,7 @@ func TestACacheDirectiveReachesAnotherNodeAndNoOrigin(t *testing.T) {
 	if got := ticket.Fields().CacheDirective(); !reflect.DeepEqual(got, directive) || string(ticket.Fields().Content().Body) != "body" {
 		t.Errorf("the other node has %+v", got)
 	}
-	if h := ticket.Header(); len(h) != 1 {
+	if h := ticket.Header().Header(); len(h) != 1 {
 		t.Errorf("the origin would get %v", h)
 	}
 	ordinary, _ := nameAndTicket(&o, nil)

@@ -60,6 +60,16 @@ func (h *Fields) Set(f Field) {
 	*h = append(*h, f)
 }
 
+// Put is [Fields.Set] for a name in its canonical spelling.
+func (h *Fields) Put(name, value string) { h.Set(Field{Name: name, Value: value}) }
+
+// SetAll replaces the headers that from has.
+func (h *Fields) SetAll(from http.Header) {
+	if len(from) > 0 {
+		*h = append(slices.DeleteFunc(*h, func(f Field) bool { return from[f.Name] != nil }), FieldsOf(from, nil)...)
+	}
+}
+
 // FieldsOf returns the lines of a header, sorted by name. Names that spelled has keep that spelling.
 func FieldsOf(h http.Header, spelled Fields) Fields {
 	fields := make(Fields, 0, len(h))
@@ -68,17 +78,22 @@ func FieldsOf(h http.Header, spelled Fields) Fields {
 			fields = append(fields, Field{Name: name, Value: line})
 		}
 	}
-	fields.Sort()
+	return fields.SortedLike(spelled)
+}
+
+// SortedLike sorts h, and gives the names that spelled has that spelling.
+func (h Fields) SortedLike(spelled Fields) Fields {
+	h.Sort()
 	for _, like := range spelled {
 		if like.Spelling == 0 {
 			continue
 		}
-		at, _ := slices.BinarySearchFunc(fields, like.Name, func(f Field, name string) int { return strings.Compare(f.Name, name) })
-		for ; at < len(fields) && fields[at].Name == like.Name && fields[at].Spelling == 0; at++ {
-			fields[at].Spelling = like.Spelling
+		at, _ := slices.BinarySearchFunc(h, like.Name, func(f Field, name string) int { return strings.Compare(f.Name, name) })
+		for ; at < len(h) && h[at].Name == like.Name && h[at].Spelling == 0; at++ {
+			h[at].Spelling = like.Spelling
 		}
 	}
-	return fields
+	return h
 }
 
 // Joined returns the lines of one header as one value, and whether it has any. is selects them.

@@ -17,7 +17,7 @@ func TestTheOriginGetsTheHeaderThatANameHasByItsMark(t *testing.T) {
 	relayed := mirror.RelayedToParent(ctx, name)
 	bare, _ := mirror.WithoutHarmless(t.Context(), ctx, name)
 	for _, ticket := range []*mirror.Ticket{o.TicketOf(mirror.WithRelayed(t.Context(), name, relayed), name), o.TicketOf(bare, name)} {
-		if h := ticket.Header(); h.Get(team.Name) != team.Value || h.Get("X-Original-Url") != "/admin" || h["X-Http-Method"] != nil {
+		if h := ticket.Header().Header(); h.Get(team.Name) != team.Value || h.Get("X-Original-Url") != "/admin" || h["X-Http-Method"] != nil {
 			t.Error(h)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"hash"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -292,10 +291,10 @@ func (o *Options) Proves(ctx context.Context, name string) bool {
 
 // A Request is what a name says.
 type Request struct {
-	Target  string      // if the name is abbreviated, only the ticket has the query
-	Header  http.Header // those that the name shows
-	Private bool        // the credential is in the ticket
-	Head    bool        // see [AppendHead]
+	Target  string // if the name is abbreviated, only the ticket has the query
+	Header  Fields // those that the name shows
+	Private bool   // the credential is in the ticket
+	Head    bool   // see [AppendHead]
 }
 
 var errForeignName = errors.New("no request to this mirror has this name; the keys vary and credentials must be equal on all nodes")
@@ -304,7 +303,7 @@ var errForeignName = errors.New("no request to this mirror has this name; the ke
 // nodes and from the disk, so it refuses each that no request would get with these options.
 func (o *Options) ParseName(name string) (Request, error) {
 	path, variant, marked := strings.Cut(name, "#")
-	r := Request{Target: withoutSpaces("/" + path), Header: http.Header{}}
+	r := Request{Target: withoutSpaces("/" + path)}
 	if err := errors.Join(registry.CheckName(name), CheckTarget(r.Target)); err != nil {
 		return Request{}, err
 	}
@@ -331,10 +330,10 @@ func (o *Options) ParseName(name string) (Request, error) {
 			left = nil
 		case pair == headPair && !r.Head:
 			r.Head, left = true, nil
-		case pair == plainPair && r.Header[header] == nil:
-			r.Header[header], left = []string{value}, nil
+		case pair == plainPair && !r.Header.Has(header):
+			r.Header, left = append(r.Header, Field{Name: header, Value: value}), nil
 		case at >= 0 && httpguts.ValidHeaderFieldValue(value):
-			r.Header[header], left = []string{value}, left[at+1:]
+			r.Header, left = append(r.Header, Field{Name: header, Value: value}), left[at+1:]
 		default:
 			return Request{}, errForeignName
 		}

@@ -30,7 +30,8 @@ func TestTheNameIsTheRequest(t *testing.T) {
 	} {
 		name := string(o.AppendName(nil, c.target, headers(c.sent...)))
 		got, err := o.ParseName(name)
-		if want := (mirror.Request{Target: c.target, Header: c.header}); name != c.name || err != nil || !reflect.DeepEqual(got, want) || mirror.IsPrivate(name) {
+		isSame := got.Target == c.target && reflect.DeepEqual(got.Header.Header(), c.header) && !got.Private && !got.Head
+		if name != c.name || err != nil || !isSame || mirror.IsPrivate(name) {
 			t.Errorf("%s %q has the name %q, which means %+v, %v; want %q", c.target, c.sent, name, got, err, c.name)
 		}
 	}

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -84,7 +83,7 @@ type Own struct {
 	// body. It ignores the client's conditions and ranges.
 	Response *http.Response
 	// Exchange has the headers that describe this exchange, see [IsPerExchange].
-	Exchange http.Header
+	Exchange Fields
 	// Status is what the origin has answered, or 0 if this node has not asked it for this client.
 	Status int
 }
@@ -336,17 +335,20 @@ func (t *Ticket) Fields() Fields {
 	return t.fields
 }
 
-// Header returns a copy of the headers that a ticket brings and the name does not show. The ticket may be nil.
-func (t *Ticket) Header() http.Header {
+// Header returns a copy of the headers that a ticket brings and the name does not show, in their canonical
+// spelling. It has room for those that a fetch adds. The ticket may be nil.
+func (t *Ticket) Header() Fields {
 	if t == nil {
 		return nil
 	}
-	h := t.fields.Header()
-	maps.Copy(h, t.options.MarkedHeader(t.fields))
-	for _, name := range t.options.Vary {
-		delete(h, name)
+	h := make(Fields, 0, len(t.fields)+3)
+	for _, f := range t.fields {
+		if IsHeader(f) {
+			h = append(h, Field{Name: f.Name, Value: f.Value})
+		}
 	}
-	return h
+	h.SetAll(t.options.MarkedHeader(t.fields))
+	return slices.DeleteFunc(h, func(f Field) bool { return slices.Contains(t.options.Vary, f.Name) })
 }
 
 // Note keeps the status of a response, and those headers that describe its exchange. The ticket may be nil.
@@ -354,12 +356,16 @@ func (t *Ticket) Note(resp *http.Response) {
 	if t == nil || t.back == nil {
 		return
 	}
-	exchange := http.Header{}
+	exchange := Fields{}
 	for name, lines := range resp.Header {
-		if IsPerExchange(name) {
-			exchange[name] = slices.Clone(lines)
+		if !IsPerExchange(name) {
+			continue
+		}
+		for _, line := range lines {
+			exchange = append(exchange, Field{Name: name, Value: line})
 		}
 	}
+	exchange.Sort()
 	t.back.mu.Lock()
 	defer t.back.mu.Unlock()
 	t.back.own.Exchange, t.back.own.Status = exchange, resp.StatusCode

@@ -14,7 +14,7 @@ func TestATicketBringsACredentialOnlyForItsPrivateName(t *testing.T) {
 	for name, want := range map[string]http.Header{"@a#": {"X-Id": {"1"}}, "a#@=0": {"X-Id": {"1"}, "Authorization": {"a"}, "X-Other": {"2"}}} {
 		want.Set("Accept-Encoding", "identity")
 		ctx, _ := o.NewTicket(t.Context(), name, h)
-		if got := o.TicketOf(ctx, name).Header(); !reflect.DeepEqual(got, want) {
+		if got := o.TicketOf(ctx, name).Header().Header(); !reflect.DeepEqual(got, want) {
 			t.Errorf("the ticket for %s brings %v, want %v", name, got, want)
 		}
 		if o.TicketOf(ctx, "a#@=1") != nil {
@@ -28,7 +28,7 @@ func TestAnotherNodeBringsOnlyTheHeadersThatTheNameHasHashed(t *testing.T) {
 	name := string(o.AppendDigest(o.AppendName(nil, "/a", h), h))
 	ctx, ticket := o.NewTicket(t.Context(), name, h)
 	text := mirror.Relayed(ctx, name)
-	brought := func(name, text string) http.Header {
+	brought := func(name, text string) mirror.Fields {
 		return o.TicketOf(mirror.WithRelayed(t.Context(), name, text), name).Header()
 	}
 	if got := brought(name, text+"Authorization:a\nhost:b\nRange:c\n"); len(got) != 3 || !reflect.DeepEqual(got, ticket.Header()) {
@@ -39,7 +39,7 @@ func TestAnotherNodeBringsOnlyTheHeadersThatTheNameHasHashed(t *testing.T) {
 			t.Errorf("%q brings %v", other, got)
 		}
 	}
-	if got := brought("a#", text); got["X-Version"] != nil {
+	if got := brought("a#", text); got.Has("X-Version") {
 		t.Errorf("the entry of all clients would be fetched with %v", got)
 	}
 	ctx, _ = o.NewTicket(t.Context(), "a#@=0", fieldsOf("Authorization: a"))

@@ -25,7 +25,7 @@ func TestANodeOfAnEarlierReleaseGetsItsNamesFetched(t *testing.T) {
 	former, h := options(func(o *mirror.Options) { o.Former = true }), headers("X-Azure-Ref", "1")
 	name := string(former.AppendDigest([]byte("a#"), h))
 	ctx := mirror.WithRelayed(t.Context(), name, ":"+former.Provenance+"\nX-Azure-Ref:1\nX-Forwarded-Server:a\n")
-	if got := options(nil).TicketOf(ctx, name).Header(); got["X-Azure-Ref"] == nil || got["X-Forwarded-Server"] != nil {
+	if got := options(nil).TicketOf(ctx, name).Header().Header(); got["X-Azure-Ref"] == nil || got["X-Forwarded-Server"] != nil {
 		t.Errorf("%s is fetched with %v", name, got)
 	}
 }

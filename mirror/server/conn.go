@@ -16,6 +16,7 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/h2"
 	"github.com/edgecache/edgecache/internal/netio/socket"
+	"github.com/edgecache/edgecache/mirror"
 )
 
 const (
@@ -58,11 +59,11 @@ type conn struct {
 // requestState is what only the connection needs to know of its present request.
 type requestState struct {
 	variant  nameSuffix
-	exchange http.Header // see [mirror.Own]
-	guarded  bool        // it needs a token
-	sent     int         // the bytes of the answer's body
-	closing  bool        // no further request is read
-	broken   bool        // the answer is not whole
+	exchange mirror.Fields // see [mirror.Own]
+	guarded  bool          // it needs a token
+	sent     int           // the bytes of the answer's body
+	closing  bool          // no further request is read
+	broken   bool          // the answer is not whole
 
 	parts  [2][]byte
 	unsent net.Buffers

@@ -178,11 +178,11 @@ func lists(fields []mirror.Field, name, word string) bool {
 
 // answer answers from a record that is not [conn.unfit]. exchange is
 // [mirror.Own.Exchange].
-func (c *conn) answer(a *registry.Answer, exchange http.Header) error {
+func (c *conn) answer(a *registry.Answer, exchange mirror.Fields) error {
 	if c.inner != nil {
 		c.inner.input.unsynced = isUnsyncedCopy(a)
 	}
-	if c.exchange = exchange; c.inner != nil && exchange["Set-Cookie"] == nil {
+	if c.exchange = exchange; c.inner != nil && !exchange.Has("Set-Cookie") {
 		c.exchange, c.inner.input.identity = nil, c.identify(a.Record)
 	}
 	return c.answerWith(c.setup.headOf(a.Record), a)
@@ -305,10 +305,12 @@ func (c *conn) describeExchange(h *head, a *registry.Answer) {
 	switch {
 	case !a.Hit && c.exchange != nil:
 		if c.setup.own { // see relay
-			delete(c.exchange, "Set-Cookie")
+			c.exchange.Del("Set-Cookie")
 		}
-		c.setup.Rule(c.request.target).ReplaceHeaders(c.exchange) // the head has those that the rule sets
-		_ = c.exchange.Write(c)                                   // a head in memory does not fail
+		_, c.exchange = c.setup.Rule(c.request.target).ReplaceFields(c.exchange) // the head has those that the rule sets
+		for _, f := range c.exchange {
+			c.line(f.Name, f.Value)
+		}
 	case !a.Hit && a.Record.Wishes.TTL == 0 && c.inner == nil: // the record keeps its first Date while the origin repeats it
 		c.line("Date", time.Now().Add(-a.Age).UTC().Format(http.TimeFormat))
 		c.out = append(c.out, h.exchange...)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
 	"path"
@@ -81,34 +80,33 @@ func (f *fetch) tags(h http.Header) []string {
 }
 
 // header returns the headers of the request.
-func (f *fetch) header() http.Header {
+func (f *fetch) header() mirror.Fields {
 	h := f.ticket.Header()
-	if h == nil {
-		h = http.Header{}
+	for _, shown := range f.request.Header {
+		h.Set(shown)
 	}
-	maps.Copy(h, f.request.Header)
 	for _, usual := range [...]mirror.Field{{Name: "Accept-Encoding", Value: "gzip"}, {Name: "User-Agent", Value: "edgecache"}} {
-		if h[usual.Name] == nil {
-			h[usual.Name] = []string{usual.Value}
+		if !h.Has(usual.Name) {
+			h = append(h, usual)
 		}
 	}
-	if own := f.ticket.Fields().Values("Accept"); own != nil && mirror.SameAccept(own, h["Accept"]) {
-		h["Accept"] = []string{strings.Join(own, ", ")} // the origin may go by the client's order
+	if own := f.ticket.Fields().Values("Accept"); own != nil && mirror.SameAccept(own, h.Values("Accept")) {
+		h.Put("Accept", strings.Join(own, ", ")) // the origin may go by the client's order
 	}
 	if f.stranger {
-		f.askAsStranger(h)
+		f.askAsStranger(&h)
 	}
-	if f.stranger || h["X-Forwarded-For"] == nil && f.options.HasStranger() {
-		f.addStrangersAddress(h)
+	if f.stranger || !h.Has(forwardedFor) && f.options.HasStranger() {
+		f.addStrangersAddress(&h)
 	}
 	if f.options.IsOfRegistry(f.request.Target) { // a digest is that of the plain bytes
-		h.Set("Accept-Encoding", "identity")
+		h.Put("Accept-Encoding", "identity")
 	}
 	f.plain = h.Get("Accept-Encoding") != "gzip"
 	if f.content != nil { // a condition would make a POST fail
 		for name, value := range map[string]string{"Content-Type": f.content.Type, "Content-Encoding": f.content.Encoding} {
-			if delete(h, name); value != "" {
-				h.Set(name, value)
+			if h.Del(name); value != "" {
+				h.Put(name, value)
 			}
 		}
 		return h
@@ -120,16 +118,16 @@ func (f *fetch) header() http.Header {
 		return h
 	}
 	if f.heldHead.ETag != "" {
-		h.Set("If-None-Match", f.heldHead.ETag)
+		h.Put("If-None-Match", f.heldHead.ETag)
 	} else if modified := mirror.SettledDate(f.held); modified != "" && f.source.Keeps(f.held) && !f.logins.Disowns(f.held) { // under other settings, the same date may stand for another body
-		h.Set("If-Modified-Since", modified)
+		h.Put("If-Modified-Since", modified)
 	}
-	f.conditional = h["If-None-Match"] != nil || h["If-Modified-Since"] != nil
+	f.conditional = h.Has("If-None-Match") || h.Has("If-Modified-Since")
 	return h
 }
 
-// fields returns the lines of a header, with the spelling of the client that has begun the fetch.
-func (f *fetch) fields(h http.Header) mirror.Fields { return mirror.FieldsOf(h, f.ticket.Fields()) }
+// spelled sorts the fields of a request, and gives them the spelling of the client that has begun the fetch.
+func (f *fetch) spelled(h mirror.Fields) mirror.Fields { return h.SortedLike(f.ticket.Fields()) }
 
 // answer returns the result of the lookup. It closes the response, or gives it away.
 func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Record, error) {

@@ -81,9 +81,9 @@ func (f *fetch) audienceOfContent(ctx context.Context, resp *http.Response, conf
 // askAsOutsider repeats the request with an outsider's address, and without a body in the answer if a validator allows that.
 func (f *fetch) askAsOutsider(ctx context.Context, own *http.Response, confirmed bool) mirror.Audience {
 	h, isContent := f.header(), own.StatusCode == http.StatusOK
-	h.Set(forwardedFor, mirror.StrangersAddress)
-	delete(h, "If-None-Match")
-	delete(h, "If-Modified-Since")
+	h.Put(forwardedFor, mirror.StrangersAddress)
+	h.Del("If-None-Match")
+	h.Del("If-Modified-Since")
 	r := mirror.Passed{Method: http.MethodGet, Target: f.request.Target}
 	isProven := digestOfName(f.options, f.name, own.Header) != ""
 	switch tag, modified := own.Header.Get("Etag"), own.Header.Get("Last-Modified"); {
@@ -92,11 +92,11 @@ func (f *fetch) askAsOutsider(ctx context.Context, own *http.Response, confirmed
 	case f.request.Head, isContent && (isProven || f.options.IsOfRegistry(r.Target) && own.Header[digestHeader] != nil): // a registry counts each GET as a pull
 		r.Method = http.MethodHead
 	case isContent && tag != "":
-		h.Set("If-None-Match", tag)
+		h.Put("If-None-Match", tag)
 	case isContent && modified != "" && !f.options.MayBeList(f.name): // an outsider's list may be shorter, and have the same date
-		h.Set("If-Modified-Since", modified)
+		h.Put("If-Modified-Since", modified)
 	}
-	r.Fields = f.fields(h).AsOutsiders()
+	r.Fields = f.spelled(h).AsOutsiders()
 	ctx, cancel := context.WithTimeout(ctx, outsiderTimeout)
 	defer cancel()
 	theirs, _, err := f.source.read(ctx, r)
@@ -110,7 +110,7 @@ func (f *fetch) askAsOutsider(ctx context.Context, own *http.Response, confirmed
 	case mirror.IsFailure(theirs.StatusCode):
 		return mirror.ForAddressSoFar
 	case theirs.StatusCode == http.StatusNotModified:
-		same = h["If-None-Match"] != nil || h["If-Modified-Since"] != nil
+		same = h.Has("If-None-Match") || h.Has("If-Modified-Since")
 	case theirs.StatusCode != own.StatusCode, !equal("Location"):
 	case !isContent, isProven, f.content != nil: // the request says what the body is
 		same = true

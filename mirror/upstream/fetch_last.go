@@ -55,7 +55,7 @@ func (f *fetch) withoutNeedlessCookies(resp *http.Response) *http.Response {
 	}
 	sent := f.ticket.Header()
 	mayLogIn := mirror.IsRedirect(resp.StatusCode) || resp.StatusCode == http.StatusUnauthorized
-	if mayLogIn || sent["Cookie"] != nil || strings.HasPrefix(sent.Get("User-Agent"), "Mozilla/") {
+	if mayLogIn || sent.Has("Cookie") || strings.HasPrefix(sent.Get("User-Agent"), "Mozilla/") {
 		return resp
 	}
 	head := &http.Response{StatusCode: resp.StatusCode, Header: resp.Header.Clone()}

@@ -38,28 +38,28 @@ const (
 
 // addStrangersAddress completes a request that is made for no visitor. An origin that misses a header
 // with an address falls back on the node's own, which it may trust.
-func (f *fetch) addStrangersAddress(h http.Header) {
+func (f *fetch) addStrangersAddress(h *mirror.Fields) {
 	for _, name := range append(f.ticket.Fields().Command().Addresses, "X-Forwarded-For", "X-Real-Ip") {
 		switch name = http.CanonicalHeaderKey(name); {
-		case name == "Forwarded" && h[name] == nil:
-			h.Set(name, "for="+mirror.StrangersAddress)
+		case name == "Forwarded" && !h.Has(name):
+			h.Put(name, "for="+mirror.StrangersAddress)
 		case name != "Forwarded" && httpguts.ValidHeaderFieldName(name) && mirror.MayCarryAddress(name):
-			h.Set(name, mirror.StrangersAddress)
+			h.Put(name, mirror.StrangersAddress)
 		}
 	}
 }
 
 // askAsStranger completes the stranger's request.
-func (f *fetch) askAsStranger(h http.Header) {
-	h.Set("Accept", mirror.StrangersAccept)
+func (f *fetch) askAsStranger(h *mirror.Fields) {
+	h.Put("Accept", mirror.StrangersAccept)
 	if f.held == nil || f.heldHead.Status != http.StatusOK {
 		return
 	}
 	switch validator := mirror.HiddenValidator(f.held); validator.Name {
 	case "Etag":
-		h.Set("If-None-Match", validator.Value)
+		h.Put("If-None-Match", validator.Value)
 	case "Last-Modified":
-		h.Set("If-Modified-Since", validator.Value)
+		h.Put("If-Modified-Since", validator.Value)
 	}
 }
 

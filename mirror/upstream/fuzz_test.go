@@ -51,7 +51,7 @@ func FuzzARequestComesBackFromItsName(f *testing.F) {
 		}
 		r, err := o.ParseName(name)
 		s, _ := mirror.URLSelector("", target)
-		if err != nil || r.Target != mirror.Encoded(target) || r.Private || mirror.IsPrivate(name) || !reflect.DeepEqual(r.Header, h) || !s.Covers(registry.Key{Name: name}, nil) {
+		if err != nil || r.Target != mirror.Encoded(target) || r.Private || mirror.IsPrivate(name) || !reflect.DeepEqual(r.Header.Header(), h) || !s.Covers(registry.Key{Name: name}, nil) {
 			t.Fatalf("%q means %+v, %v", name, r, err)
 		}
 	})
@@ -66,7 +66,7 @@ func FuzzANameHasOnlyHeadersOfVary(f *testing.F) {
 		if err != nil {
 			return
 		}
-		for header, lines := range r.Header {
+		for header, lines := range r.Header.Header() {
 			if !slices.Contains([]string{"Accept", "X-Tenant", "Accept-Encoding"}, header) || len(lines) != 1 || strings.ContainsAny(lines[0], "\r\n\x00") {
 				t.Fatalf("%q has %s: %q", name, header, lines)
 			}

@@ -16,7 +16,7 @@ const digestHeader = "Docker-Content-Digest"
 // ask makes the request of a fetch. It first checks a held manifest or blob of a container registry with HEAD, because
 // registries count each GET of a manifest against a quota of pulls, even a conditional one, and some ignore conditions.
 func (s *Source) ask(ctx context.Context, f *fetch) (resp *http.Response, detach func() bool, err error) {
-	target, h := f.request.Target, f.fields(f.header())
+	target, h := f.request.Target, f.spelled(f.header())
 	if f.ticket != nil && f.ticket.Implied != nil {
 		return impliedResponse(f.ticket.Implied), func() bool { return false }, nil
 	}

@@ -31,18 +31,18 @@ func (s *Source) Resume(ctx context.Context, rec *registry.Record, offset int64,
 		return nil, errNoResume
 	}
 	if !head.Gzip {
-		h.Set("Accept-Encoding", "identity")
+		h.Put("Accept-Encoding", "identity")
 	}
 	validator, field := mirror.StrongValidator(rec)
 	ranged := head.Status == http.StatusOK && validator != ""
 	switch {
 	case ranged:
-		h.Set("Range", fmt.Sprintf("bytes=%d-", offset))
-		h.Set("If-Range", validator)
+		h.Put("Range", fmt.Sprintf("bytes=%d-", offset))
+		h.Put("If-Range", validator)
 	case before == nil:
 		return nil, errNoResume
 	}
-	resp, detach, err := s.read(ctx, mirror.Passed{Method: http.MethodGet, Target: f.request.Target, Fields: f.fields(h)})
+	resp, detach, err := s.read(ctx, mirror.Passed{Method: http.MethodGet, Target: f.request.Target, Fields: f.spelled(h)})
 	if err != nil {
 		return nil, err
 	}

@@ -47,15 +47,8 @@ func (s *Source) forward(r *mirror.Passed) {
 	if r.Client != "" {
 		r.Fields.Set(mirror.Field{Name: forwardedFor, Value: r.Client})
 	}
-	if setAll(&r.Fields, marked); r.WebSocket {
+	if r.Fields.SetAll(marked); r.WebSocket {
 		r.Fields = append(r.Fields, mirror.Field{Name: "Connection", Value: "Upgrade"}, mirror.Field{Name: "Upgrade", Value: "websocket"})
-	}
-}
-
-// setAll replaces the headers that h has.
-func setAll(fields *mirror.Fields, h http.Header) {
-	if len(h) > 0 {
-		*fields = append(slices.DeleteFunc(*fields, func(f mirror.Field) bool { return h[f.Name] != nil }), mirror.FieldsOf(h, nil)...)
 	}
 }
 
@@ -141,7 +134,7 @@ func (s *Source) request(ctx context.Context, r *mirror.Passed) (*request, error
 	if s.options.Inject != nil {
 		traced := http.Header{}
 		s.options.Inject(ctx, traced)
-		setAll(&req.fields, traced)
+		req.fields.SetAll(traced)
 	}
 	req.host = req.fields.Get("Host")
 	req.fields = slices.DeleteFunc(req.fields, func(f mirror.Field) bool { return f.Name == "Host" || isNoAgent(f) })

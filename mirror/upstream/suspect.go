@@ -121,7 +121,7 @@ func (f *fetch) changesType(h http.Header) bool {
 
 // names reports whether the request's Accept has a media type, and not only a wildcard for it.
 func (f *fetch) names(mediaType string) bool {
-	accepted := slices.Concat(f.request.Header["Accept"], f.ticket.Fields().Values("Accept"))
+	accepted := slices.Concat(f.request.Header.Values("Accept"), f.ticket.Fields().Values("Accept"))
 	return mediaType != "" && strings.Contains(strings.ToLower(strings.Join(accepted, ",")), mediaType)
 }
 

@@ -136,7 +136,8 @@ func (r *Reply) CopyHeader(into http.Header) {
 }
 
 func headerOf(fields []headers.Field) http.Header {
-	return addFields(make(http.Header, len(fields)), fields)
+	const room = 4 // for what a cache notes in the header, since a map that grows copies everything
+	return addFields(make(http.Header, len(fields)+room), fields)
 }
 
 func addFields(h http.Header, fields []headers.Field) http.Header {
