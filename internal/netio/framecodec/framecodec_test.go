@@ -3,6 +3,7 @@ package framecodec_test
 import (
 	"bytes"
 	"reflect"
+	"slices"
 	"testing"
 
 	"google.golang.org/grpc/mem"
@@ -29,6 +30,31 @@ func TestAMessageIsFramesAfterTheirLengths(t *testing.T) {
 	for mistake, bad := range map[string]string{"too many frames": message + "\x00", "half a frame": "\x02a", "half a length": "\x80"} {
 		if got, err := decode([]byte(bad)); err == nil {
 			t.Errorf("%s: read as %q", mistake, got)
+		}
+	}
+}
+
+func TestLongFramesAreNotCopiedIntoTheirMessage(t *testing.T) {
+	long, short := bytes.Repeat([]byte("long"), 8<<10), []byte("short")
+	for _, frames := range [][][]byte{{long}, {short, long, short}, {long, {}, long}} {
+		message, err := codec.Marshal(&frames)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !slices.ContainsFunc(message, func(b mem.Buffer) bool { return &b.ReadOnlyData()[0] == &long[0] }) {
+			t.Error("a long frame was copied")
+		}
+		var pieces mem.BufferSlice
+		for piece := range slices.Chunk(message.Materialize(), 1000) {
+			pieces = append(pieces, mem.SliceBuffer(piece))
+		}
+		var got [][]byte
+		err = codec.Unmarshal(pieces, &got)
+		for _, piece := range pieces {
+			clear(piece.ReadOnlyData()) // gRPC uses its buffers again
+		}
+		if err != nil || !reflect.DeepEqual(got, frames) {
+			t.Errorf("%d frames are read as %d other ones, %v", len(frames), len(got), err)
 		}
 	}
 }
