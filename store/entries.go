@@ -39,7 +39,7 @@ func (s *Store) Get(k registry.Key) (e *registry.Stored, err error) {
 }
 
 // getMarked is getEntry with the mode that the mark of the key gives the entry.
-func getMarked(find finder, k registry.Key) (*registry.Stored, error) {
+func getMarked(find getter, k registry.Key) (*registry.Stored, error) {
 	var mark registry.Generation
 	e, err := getEntry(find, k)
 	if e != nil && err == nil {

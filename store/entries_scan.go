@@ -2,7 +2,10 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
+	"io"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -29,6 +32,74 @@ func (s *Store) Scan(registryName, after string, yield func(*registry.Stored) bo
 		}
 	}
 	return nil
+}
+
+// GetAll implements cache.Store. It seeks the keys in their order, so each iterator keeps the tables and
+// blocks that it has opened. A cursor would have to step over all that lies between two distant keys.
+func (s *Store) GetAll(keys []registry.Key) (list []*registry.Stored, err error) {
+	defer s.reads.end(s.reads.begin(s.elapsed()))
+	d, err := s.directoryInUse()
+	if err != nil {
+		return nil, err
+	}
+	defer s.endRead(d, &err)
+	find, err := newFinders(d.db)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, find.close()) }()
+	order := make([]int, len(keys))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int {
+		return cmp.Or(cmp.Compare(keys[a].Registry, keys[b].Registry), cmp.Compare(keys[a].Name, keys[b].Name))
+	})
+	list = make([]*registry.Stored, len(keys))
+	for _, i := range order {
+		switch list[i], err = getMarked(find, keys[i]); {
+		case errors.Is(err, errUnreadable):
+			s.skipUnreadable(keys[i], err)
+		case err != nil:
+			return nil, err
+		case list[i] == nil:
+			d.keys.inVain.Add(1)
+		}
+	}
+	return list, nil
+}
+
+func (s *Store) skipUnreadable(k registry.Key, err error) {
+	s.stats.unreadable.Add(1)
+	s.log.Warn("store: an entry cannot be read", "key", k.String(), "err", err)
+}
+
+// finders have a finder for each family that an entry has keys in. All see the same moment.
+type finders map[byte]finder
+
+func newFinders(db *pebble.DB) (finders, error) {
+	entries, err := newFinder(db)
+	if err != nil {
+		return nil, err
+	}
+	all := finders{familyEntry: entries}
+	for _, family := range [...]byte{familyConfirmed, familyMark} {
+		it, err := entries.it.Clone(pebble.CloneOptions{})
+		if err != nil {
+			return nil, errors.Join(err, all.close())
+		}
+		all[family] = finder{it}
+	}
+	return all, nil
+}
+
+func (all finders) Get(key []byte) ([]byte, io.Closer, error) { return all[key[0]].Get(key) }
+
+func (all finders) close() (err error) {
+	for _, f := range all {
+		err = errors.Join(err, f.close())
+	}
+	return err
 }
 
 // FirstName returns the least name of an entry in a registry that is not below from.Name, or "".
@@ -78,8 +149,7 @@ func (s *Store) scanPage(after registry.Key, page []*registry.Stored) (_ []*regi
 		e, err := c.entry()
 		switch {
 		case errors.Is(err, errUnreadable):
-			s.stats.unreadable.Add(1)
-			s.log.Warn("store: an entry cannot be read", "key", k.String(), "err", err)
+			s.skipUnreadable(k, err)
 		case err != nil:
 			return nil, "", false, err
 		default:

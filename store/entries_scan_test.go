@@ -49,6 +49,46 @@ func TestScanGoesThroughOneRegistryInOrder(t *testing.T) {
 	}
 }
 
+func TestGetAllReturnsWhatGetDoes(t *testing.T) {
+	t.Parallel()
+	s := mustOpen(t, memOptions(vfs.NewMem()))
+	var keys []registry.Key
+	for i := range 60 {
+		e := stored(fmt.Sprint(i*7%60), "a", uint64(i+1), registry.Position(i+1))
+		if keys = append(keys, e.Key); i%5 == 0 {
+			continue
+		}
+		mustWrite(t, s, []*registry.Stored{e}, nil)
+		switch i % 4 {
+		case 1:
+			mustWrite(t, s, nil, []registry.Confirmed{confirmed(e, 100)})
+		case 2:
+			if err := s.Mark([]registry.Key{e.Key}, registry.ModeHard, 100); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if i%20 == 19 { // so that the keys are in several tables
+			if err := s.dir.Load().db.Flush(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	broken := testKey("3x")
+	if err := s.dir.Load().db.Set(appendKey(nil, familyEntry, broken), []byte("no entry"), nil); err != nil {
+		t.Fatal(err)
+	}
+	keys = append(keys, keys[1], broken, registry.Key{Registry: "another", Name: keys[1].Name})
+	list, err := s.GetAll(keys)
+	if err != nil || len(list) != len(keys) {
+		t.Fatalf("%d entries for %d keys, %v", len(list), len(keys), err)
+	}
+	for i, key := range keys {
+		if want, _ := s.Get(key); !reflect.DeepEqual(list[i], want) {
+			t.Errorf("%s: %+v, want %+v", key, list[i], want)
+		}
+	}
+}
+
 func TestIdentitiesAreKept(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewCrashableMem()
