@@ -26,6 +26,28 @@ const entryHeader = 1 + 4
 
 // AppendEntry appends the binary form of an entry; its record must be sealed.
 func AppendEntry(dst []byte, e *Entry) []byte {
+	dst = appendEntryText(dst, e)
+	if e.Record != nil {
+		dst = append(dst, e.Record.Document...)
+		for i := range e.Record.Versions {
+			dst = append(dst, e.Record.Versions[i].Document...)
+		}
+	}
+	return dst
+}
+
+// SplitEntry returns the binary form of an entry in two parts. The second is the record's own
+// document, or nil, so a caller that needs the length first copies the document only once.
+func SplitEntry(e *Entry) (front, document []byte) {
+	front = make([]byte, 0, 512)
+	if e.Record == nil || len(e.Record.Versions) > 0 {
+		return AppendEntry(front, e), nil
+	}
+	return appendEntryText(front, e), e.Record.Document
+}
+
+// appendEntryText appends all that comes before the documents.
+func appendEntryText(dst []byte, e *Entry) []byte {
 	start := len(dst)
 	dst = append(dst, entryVersion, 0, 0, 0, 0)
 	dst = appendText(dst, e.Registry)
@@ -37,12 +59,6 @@ func AppendEntry(dst []byte, e *Entry) []byte {
 		dst = appendRecord(dst, e.Record)
 	}
 	binary.BigEndian.PutUint32(dst[start+1:], uint32(len(dst)-start-entryHeader))
-	if e.Record != nil {
-		dst = append(dst, e.Record.Document...)
-		for i := range e.Record.Versions {
-			dst = append(dst, e.Record.Versions[i].Document...)
-		}
-	}
 	return dst
 }
 

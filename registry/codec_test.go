@@ -85,6 +85,20 @@ func TestEntryRoundTrip(t *testing.T) {
 	})
 }
 
+func TestASplitEntryHasTheSameFormAndSharesItsDocument(t *testing.T) {
+	page := &registry.Entry{Record: &registry.Record{Kind: registry.KindResponse, Document: []byte("page")}}
+	page.Record.Seal(1)
+	for _, e := range []*registry.Entry{fullEntry(), page, {}} {
+		front, document := registry.SplitEntry(e)
+		if got, want := string(front)+string(document), registry.AppendEntry(nil, e); got != string(want) {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+	if _, document := registry.SplitEntry(page); len(document) == 0 || &document[0] != &page.Record.Document[0] {
+		t.Error("the document was copied")
+	}
+}
+
 func TestEntryOfAnotherVersionIsRefused(t *testing.T) {
 	data := registry.AppendEntry(nil, fullEntry())
 	data[0] = 3
