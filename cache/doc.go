@@ -229,6 +229,7 @@
 //	leaf_refresh.go        a leaf's pushes, lists and checks of many names
 //	replicator.go          the two replicas of each response; rebalancing
 //	replicator_offer.go    offers a response to them
+//	replicator_read.go     finds and hashes this member's copy of one
 //	replicator_take.go     takes an offer
 //
 // Mirrors:

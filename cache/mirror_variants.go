@@ -432,7 +432,7 @@ func (ms *mirrors) recallAtReplica(ctx context.Context, u *upstream, a registry.
 	position := ms.position()
 	var e *entry
 	if forAReplica := a.Any && ms.replicator != nil; forAReplica { // that is no use of the response
-		e = ms.replicator.findWhole(u, a.Key)
+		e = ms.replicator.whole(ms.replicator.find(u, a.Key, nil))
 	} else {
 		e, _ = ms.disk.await(ctx, u, a.Name, true, ms.now()+u.Timeout, true)
 	}

@@ -270,6 +270,8 @@ type Store interface {
 	// of two: the mode that was written with the entry, and that of the marks
 	// that the journal has put on the key since the entry's fetch began.
 	Get(k registry.Key) (*registry.Stored, error)
+	// GetAll is Get for each key, at a fraction of the cost if the keys are near each other. An entry that cannot be read is nil.
+	GetAll(keys []registry.Key) ([]*registry.Stored, error)
 	// Write stores, confirms and deletes entries in one batch. It returns once
 	// the batch is written, which does not mean that it is durable. If
 	// directory is not the one in use, it refuses the batch: the entries may
@@ -439,7 +441,7 @@ type Members interface {
 	FetchList(ctx context.Context, member uint64, r ownership.ListRequest) (list ownership.List, asOf registry.Position, ok bool)
 
 	// SendParcels returns what [Cache.TakeParcels] returns on a member. It calls pack when it would call [Cache.Copy].
-	SendParcels(ctx context.Context, member uint64, pack func() []byte) ([]byte, error)
+	SendParcels(ctx context.Context, member uint64, pack func(dst []byte) []byte) ([]byte, error)
 }
 
 const defaultTimeout, defaultHardTimeout = 2 * time.Second, 10 * time.Second

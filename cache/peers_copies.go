@@ -71,6 +71,24 @@ func (c *Cache) copyFor(a registry.Ask, u *upstream, e *entry) (cp registry.Copy
 	return cp, ok
 }
 
+// Lacks reports whether this node surely has no response for a peer, and would fetch none. The peer
+// then gets its answer without [Cache.Fill], as in most misses of a cluster. It never waits for the disk.
+func (c *Cache) Lacks(a registry.Ask) bool {
+	u := c.peers.sameRegistry(a)
+	if u == nil || !u.can.Exact || a.ImplicitPurge || a.Negotiates() {
+		return false
+	}
+	if _, isClaim := mirror.ClaimedName(a.Name); isClaim || a.Younger >= 0 { // see knownReusable
+		return false
+	}
+	c.order.Lock()
+	defer c.order.Unlock()
+	if c.mem.peek(a.Key) != nil || c.flights[a.Key] != nil {
+		return false
+	}
+	return c.disk == nil || c.disk.findLocked(a.Key) == nil && c.disk.lacksLocked(a.Key)
+}
+
 // Recall brings the entry of a key from the disk into memory, where [Cache.Copy] finds it until ctx ends.
 func (c *Cache) Recall(ctx context.Context, a registry.Ask) {
 	switch u := c.peers.sameRegistry(a); {

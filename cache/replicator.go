@@ -45,6 +45,7 @@ type replicator struct {
 	size     uint64 // see [ownership.Announcement]
 	intake   intake
 	notes    placement.Notes
+	ids      idMemo
 	leaving  atomic.Bool
 	crowded  atomic.Bool
 	resumed  atomic.Bool   // the disk no longer has the progress of the last stop
@@ -322,41 +323,6 @@ func (rp *replicator) beginPlan(table *ownership.Table) {
 	rp.disk.spawnLocked(func() { rp.rebalance(p) })
 }
 
-// find returns the newest entry of a key, or nil, and leaves memory as it is. An entry from the disk may refer to its
-// document. It waits for the disk without limit.
-func (rp *replicator) find(u *upstream, key registry.Key) *entry {
-	if !u.isReplicated() {
-		return nil
-	}
-	rp.order.Lock()
-	e, queued := rp.mem.peek(key), rp.disk.findLocked(key)
-	onDisk := !e.known() && queued == nil && !rp.disk.lacksLocked(key)
-	if !e.known() && queued != nil {
-		e = queued.entry
-	}
-	rp.order.Unlock()
-	if onDisk {
-		return rp.disk.readOnly(u, key)
-	}
-	return e
-}
-
-// findWhole is find with the document put back.
-func (rp *replicator) findWhole(u *upstream, key registry.Key) *entry {
-	e := rp.find(u, key)
-	body := mirror.BodyOf(e.record())
-	if body.ID == "" || !bodies.IsFiled(body.Length) || rp.mem.peek(key) == e {
-		return e
-	}
-	document, err := rp.bodies.Get(key, body.ID, body.Length)
-	if err != nil {
-		return nil
-	}
-	whole := e.clone()
-	whole.rec = withDocument(e.rec, document)
-	return whole
-}
-
 // ownerOf returns the id of the member that owns a response, or 0. rp may be nil.
 func (rp *replicator) ownerOf(key registry.Key) uint64 {
 	if rp != nil {
@@ -379,7 +345,7 @@ func (rp *replicator) describe(u *upstream, e *entry) (_ *placement.Offer, file 
 	switch {
 	case body.ID == "":
 		body.Length = int64(len(rec.Document))
-		body.ID, content = bodies.IDsOf(e.key, rec.Document)
+		body.ID, content = rp.idsOf(e.key, rec)
 	case body.Length < 0:
 		body.Length, ok = rp.bodies.Length(e.key, body.ID)
 	default:
@@ -410,12 +376,13 @@ func (rp *replicator) parcelOf(u *upstream, e *entry) placement.Parcel {
 	if !ok {
 		return placement.Parcel{}
 	}
-	return placement.Parcel{Entry: registry.AppendEntry(nil, &cp.Entry), HeldFor: cp.HeldFor, Fresh: cp.Fresh, Provisional: cp.Provisional}
+	front, document := registry.SplitEntry(&cp.Entry)
+	return placement.Parcel{Entry: front, Document: document, HeldFor: cp.HeldFor, Fresh: cp.Fresh, Provisional: cp.Provisional}
 }
 
-// pack returns a call with offers that were made at a position, some time ago. The replica takes their parcels
+// pack appends offers that were made at a position, some time ago. The replica takes their parcels
 // for copies of this moment, so each that has been invalidated or replaced since is left out.
-func (rp *replicator) pack(offered []offering, offers []placement.Offer, readAt registry.Position, waited time.Duration) []byte {
+func (rp *replicator) pack(dst []byte, offered []offering, offers []placement.Offer, readAt registry.Position, waited time.Duration) []byte {
 	synced := rp.cluster.Synced()
 	rp.order.Lock()
 	for i := range offers {
@@ -427,7 +394,7 @@ func (rp *replicator) pack(offered []offering, offers []placement.Offer, readAt 
 		o.Age, o.Parcel.Fresh = o.Age+waited, o.Parcel.Fresh && synced
 	}
 	rp.order.Unlock()
-	return placement.AppendOffers(nil, offers)
+	return placement.AppendOffers(dst, offers)
 }
 
 // A miss gives a replica replicaReacts to answer, and replicaTimeout once that has begun to read its disk. That is
@@ -509,7 +476,7 @@ func (rp *replicator) walk(ctx context.Context, rest time.Duration, visit func(k
 			visit(e.key, e.rec, at.ms(e.lastUse()))
 		}
 	}
-	for e := range paced(rp.mem.allRecords()) {
+	for e := range paced(rp.inKeyOrder) {
 		visitHeld(e)
 	}
 	for _, e := range rp.disk.unwritten() {
@@ -534,6 +501,23 @@ func (rp *replicator) walk(ctx context.Context, rest time.Duration, visit func(k
 		}
 	}
 	return nil
+}
+
+// inKeyOrder yields the responses in memory that travel, in the order of the disk. A replica that has
+// them only there reads neighbours at far less cost. Only the keys are held meanwhile, so memory may evict.
+func (rp *replicator) inKeyOrder(yield func(*entry) bool) {
+	var keys []registry.Key
+	for e := range paced(rp.mem.allRecords()) {
+		if rp.ups.Load().byName[e.key.Registry].travels(e.rec) {
+			keys = append(keys, e.key)
+		}
+	}
+	slices.SortFunc(keys, compareKeys)
+	for _, key := range keys {
+		if e := rp.mem.peek(key); e != nil && !yield(e) {
+			return
+		}
+	}
 }
 
 // ReplicationStats say how far the responses of mirrors have reached their replicas.

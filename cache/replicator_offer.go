@@ -149,9 +149,13 @@ func (rp *replicator) offer(p *replicaPlan, l *offerLane, tasks []placement.Task
 	offered, offers := make([]offering, 0, len(tasks)), make([]placement.Offer, 0, len(tasks))
 	timeout, room := offerTimeout, parcelBytes
 	readAt, began := rp.position(), rp.now()
+	ahead := rp.readAhead(len(tasks), func(i int) registry.Key { return tasks[i].Key })
 	for _, t := range tasks {
 		u := rp.ups.Load().byName[t.Registry]
-		e := rp.find(u, t.Key)
+		e := rp.find(u, t.Key, ahead)
+		if t.Whole && lengthOf(e.record()) <= placement.ShortBody { // the replica would ask for it next
+			e = rp.whole(e)
+		}
 		o, file := rp.describe(u, e)
 		if o == nil {
 			continue
@@ -162,7 +166,7 @@ func (rp *replicator) offer(p *replicaPlan, l *offerLane, tasks []placement.Task
 			o.CanSend = true
 		} else if short && e.rec.Size() <= room {
 			o.Parcel = rp.parcelOf(u, e)
-			room -= len(o.Parcel.Entry)
+			room -= o.Parcel.Len()
 		}
 		offered, offers = append(offered, offering{t, e, file}), append(offers, *o)
 		timeout += time.Duration(o.Length/slowestLink) * time.Second
@@ -172,7 +176,7 @@ func (rp *replicator) offer(p *replicaPlan, l *offerLane, tasks []placement.Task
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, timeout)
 	defer cancel()
-	replies, err := rp.opts.Members.SendParcels(ctx, l.replica, func() []byte { return rp.pack(offered, offers, readAt, rp.now()-began) })
+	replies, err := rp.opts.Members.SendParcels(ctx, l.replica, func(dst []byte) []byte { return rp.pack(dst, offered, offers, readAt, rp.now()-began) })
 	for i, t := range offered {
 		reply := placement.Later
 		if err == nil && len(replies) == len(offered) {

@@ -64,17 +64,31 @@ func (rp *replicator) takeAll(ctx context.Context, call offerCall, offers []plac
 		rp.bodies.ReviewAll()
 	}
 	list := make([]taking, len(offers))
+	ahead := rp.readAhead(len(offers), func(i int) registry.Key { return offers[i].Key })
 	var peerFetches sync.WaitGroup
 	for i := range list {
-		list[i] = taking{replicator: rp, offerCall: call, offer: &offers[i], key: offers[i].Key}
+		list[i] = taking{replicator: rp, offerCall: call, offer: &offers[i], key: offers[i].Key, ahead: ahead}
 		list[i].begin(ctx, &peerFetches)
 	}
 	peerFetches.Wait()
+	var doubted []registry.Key
+	for i := range list {
+		switch t := &list[i]; {
+		case t.reply != placement.Kept:
+		case !t.awaitWriter(ctx):
+			t.reply = placement.Later
+		default:
+			if t.file, t.written = t.knownOnDisk(); !t.written {
+				doubted = append(doubted, t.key)
+			}
+		}
+	}
+	read := rp.readAll(doubted) // an error counts as no entry
 	replies := make([]byte, len(list))
 	for i := range list {
 		t := &list[i]
 		if t.reply == placement.Kept {
-			t.reply = t.awaitDisk(ctx)
+			t.reply = t.conclude(read[t.key])
 		}
 		replies[i] = byte(t.reply)
 	}
@@ -88,11 +102,14 @@ type taking struct {
 	offer *placement.Offer
 	key   registry.Key // under which this member keeps the response
 	up    *upstream
+	ahead storedEntries // what the disk had when the call came
 
-	reply  placement.Reply
-	held   *entry // what it keeps of the response
-	stored bool   // this taking has stored that
-	news   bool   // see [placement.Note.Hear]
+	reply   placement.Reply
+	held    *entry // what it keeps of the response
+	stored  bool   // this taking has stored that
+	written bool   // the disk has that
+	file    string // the id of its file there, if it has one
+	news    bool   // see [placement.Note.Hear]
 }
 
 // begin sets the reply, or has one of peerFetches set it.
@@ -132,14 +149,14 @@ func (t *taking) decide(ctx context.Context) (placement.Need, placement.Reply) {
 	if arriving := t.offering(t.key); arriving != nil && !t.awaitOwnDownload(ctx, arriving) {
 		return placement.Nothing, placement.Later
 	}
-	t.held = t.find(t.up, t.key)
+	t.held = t.find(t.up, t.key, t.ahead)
 	own, _ := t.describe(t.up, t.held)
 	if own != nil && placement.AreVariants(*own, *o) { // as in moveAside
 		t.key.Name = mirror.NameOfSelection(o.Name, o.Selection)
 		if registry.CheckName(t.key.Name) != nil || o.Length > bodies.Short {
 			return placement.Nothing, placement.Declined
 		}
-		t.held = t.find(t.up, t.key)
+		t.held = t.find(t.up, t.key, nil)
 		own, _ = t.describe(t.up, t.held)
 	}
 	lag, read := forever, time.Now().Add(-o.Idle)
@@ -319,7 +336,7 @@ func (t *taking) download(ctx context.Context, r *reply) (*bodies.Download, erro
 
 // store stores a copy that counts as fetched at asOf, unless an invalidation or a later answer has overtaken it.
 func (t *taking) store(ctx context.Context, r reply, asOf registry.Position) placement.Reply {
-	u, found := t.up, t.find(t.up, t.key)
+	u, found := t.up, t.find(t.up, t.key, nil) // a later answer may have reached the disk since the call came
 	lostBody := u.lacksBody(found.record())
 	if r = r.unlessCut(u, found.record()); r.err != nil && r.err.Err == errCutCopy {
 		return placement.Declined
@@ -359,8 +376,8 @@ func (t *taking) store(ctx context.Context, r reply, asOf registry.Position) pla
 	return placement.Kept
 }
 
-// awaitDisk follows Kept, and returns the reply once the response is written. The sender may give up its copy on this word.
-func (t *taking) awaitDisk(ctx context.Context) placement.Reply {
+// awaitWriter waits for the write of the response that is queued, and reports whether ctx has left time for that.
+func (t *taking) awaitWriter(ctx context.Context) bool {
 	d := t.disk
 	queued := func() *write {
 		d.order.Lock()
@@ -369,11 +386,53 @@ func (t *taking) awaitDisk(ctx context.Context) placement.Reply {
 	}
 	for w := queued(); w != nil && queued() == w; {
 		if retry.Sleep(ctx, replicaPoll) != nil {
-			return placement.Later
+			return false
 		}
 	}
-	if file, written := t.onDisk(); written {
-		t.confirm(file)
+	return true
+}
+
+// newFor is how long after its fetch a response that the writer has written is taken to be on disk. The
+// store does not say what it evicts, so an older one is read back.
+const newFor = time.Second
+
+// knownOnDisk is [taking.fileOf] without a read, for a response that was just written or read.
+func (t *taking) knownOnDisk() (file string, ok bool) {
+	d, e := t.disk, t.held
+	if s := t.ahead[t.key]; !t.stored && s != nil && s.Record != nil && s.Record.Index == e.index && t.mem.peek(t.key) == nil {
+		return t.fileOf(s)
+	}
+	isNew := t.stored || t.now()-e.since < newFor
+	if !isNew || e.rec == nil || e.savedIn.Load() != d.store.Directory() || t.notes.Get(placement.Tag(t.key)).Unwritten {
+		return "", false
+	}
+	if file = mirror.BodyOf(e.rec).ID; file != "" {
+		return file, !d.bodies.Lacks(file)
+	}
+	if bodies.IsFiled(int64(len(e.rec.Document))) {
+		if file = t.fileID(t.key, e.rec); !d.bodies.Lacks(file) {
+			return file, true
+		}
+	}
+	return "", !d.mayFile(t.key, e.rec)
+}
+
+// fileOf reports whether the disk has the body of a stored entry, and returns the id of its file. s may be nil.
+func (t *taking) fileOf(s *registry.Stored) (file string, ok bool) {
+	if s == nil || t.disk.lostFile(s) {
+		return "", false
+	}
+	return mirror.BodyOf(s.Record).ID, true
+}
+
+// conclude follows Kept, and keeps to that only if the response is written. The sender may give up its
+// copy on this word. Unless that is known, s is what the disk has.
+func (t *taking) conclude(s *registry.Stored) placement.Reply {
+	if !t.written {
+		t.file, t.written = t.fileOf(s)
+	}
+	if t.written {
+		t.confirm(t.file)
 		return placement.Kept
 	}
 	if !t.hasRoom() {
@@ -381,21 +440,6 @@ func (t *taking) awaitDisk(ctx context.Context) placement.Reply {
 	}
 	t.writeAgain(t.key)
 	return placement.Later
-}
-
-// onDisk reports whether the disk has the response, and returns the id of its file if that is known.
-func (t *taking) onDisk() (file string, ok bool) {
-	d := t.disk
-	justWritten := t.stored && t.held.savedIn.Load() == d.store.Directory()
-	justRead := !t.stored && t.held.disk && t.held.savedIn.Load() == 0 && t.mem.peek(t.key) == nil // see find
-	if (justWritten || justRead) && t.offer.Length < bodies.LeastFiled {
-		return "", true
-	}
-	s, _ := d.store.Get(t.key) // an error counts as no entry
-	if s == nil || d.lostFile(s) {
-		return "", false
-	}
-	return mirror.BodyOf(s.Record).ID, true
 }
 
 // confirm makes the copy a last one, unless the sender is the better replica. This one then tells the other replica of new reads.

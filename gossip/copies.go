@@ -18,7 +18,11 @@ var acceptWithin = 30 * time.Millisecond
 const (
 	askAgainAfter = 5 * time.Millisecond  // while a stream is being replaced
 	reconnectPoll = 50 * time.Millisecond // see reconnectTimeout
-	mostAnswers   = 64                    // to one question; further ones are dropped
+
+	// Up to mostAnswers to one question wait for its caller, and further ones are dropped. Room for them takes
+	// much memory, so a question to one peer has fewAnswers. That peer may have two streams, and says at most twice
+	// on each that a copy follows. Only a negotiation has it say so again and again.
+	mostAnswers, fewAnswers = 64, 6
 )
 
 // Owns implements cache.Members.
@@ -90,16 +94,26 @@ func (n *Node) fetchFrom(ctx context.Context, of protocol.NodeID, a registry.Ask
 
 // questionFor returns a question for the copy of a record.
 func questionFor(a registry.Ask) *question {
-	return &question{ofAll: a.Any && !a.OwnerOnly && a.Member == 0, purges: a.ImplicitPurge, frame: func(number uint64) []byte { return appendAsk(nil, number, a) }}
+	q := &question{ofAll: a.Any && !a.OwnerOnly && a.Member == 0, purges: a.ImplicitPurge, frame: func(number uint64) []byte { return appendAsk(nil, number, a) }}
+	q.fewAnswers = !q.ofAll && !a.Negotiates()
+	return q
 }
 
 // begin sends a question. The caller must call done when it no longer waits for
 // answers.
 func (n *Node) begin(q *question, of protocol.NodeID) (done func()) {
-	q.conns, q.answers = map[protocol.Conn]protocol.NodeID{}, make(chan copyAnswer, mostAnswers)
+	room := mostAnswers
+	if q.fewAnswers {
+		room = fewAnswers
+	}
+	q.conns, q.answers = map[protocol.Conn]protocol.NodeID{}, make(chan copyAnswer, room)
 	var number uint64 // used by the driver's goroutine only
 	n.onDriver(func(d *driver) { number = d.ask(q, of) })
-	return func() { n.onDriver(func(d *driver) { delete(d.questions.open, number) }) }
+	return func() {
+		if !q.closed.Load() {
+			n.onDriver(func(d *driver) { delete(d.questions.open, number) })
+		}
+	}
 }
 
 // Copies implements cache.Members.

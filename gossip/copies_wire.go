@@ -1,9 +1,9 @@
 package gossip
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
@@ -118,6 +118,12 @@ func appendPiece(dst []byte, following uint64, piece []byte) []byte {
 // appendCopy appends a copy, a push or a head.
 func appendCopy(dst []byte, f *copyFrame) []byte {
 	cp := &f.copy
+	var front, document []byte
+	if f.kind != kindHead {
+		front, document = registry.SplitEntry(&cp.Entry)
+	}
+	const numbers = 10 * binary.MaxVarintLen64
+	dst = slices.Grow(dst, numbers+len(f.ask.Source)+len(f.ask.Registry)+len(f.ask.Name)+len(front)+len(document))
 	dst = binary.AppendUvarint(append(dst, f.kind), f.number)
 	bits := byte(0)
 	if cp.Fresh {
@@ -131,11 +137,7 @@ func appendCopy(dst []byte, f *copyFrame) []byte {
 	}
 	dst = binary.AppendUvarint(append(dst, bits), uint64(max(cp.Age, 0)))
 	dst = appendKey(dst, f.ask.Source, f.ask.Key)
-	var entry []byte
-	if f.kind != kindHead {
-		entry = registry.AppendEntry(nil, &cp.Entry)
-	}
-	dst = append(binary.AppendUvarint(dst, uint64(len(entry))), entry...)
+	dst = append(append(binary.AppendUvarint(dst, uint64(len(front)+len(document))), front...), document...)
 	if dst = binary.AppendUvarint(dst, uint64(f.read)); cp.HeldFor > 0 {
 		dst = binary.AppendUvarint(dst, uint64(min(cp.HeldFor, longest)))
 	}
@@ -180,7 +182,7 @@ func parseCopyFrame(data []byte) (f copyFrame, err error) {
 		if r.Err != nil || f.kind == kindHead {
 			break
 		}
-		if err := f.setEntry(bytes.Clone(entry)); err != nil {
+		if err := f.setEntry(entry); err != nil {
 			r.Fail("%w", err)
 		}
 	}
@@ -190,7 +192,7 @@ func parseCopyFrame(data []byte) (f copyFrame, err error) {
 	return f, nil
 }
 
-// setEntry decodes the entry of a copy. The entry keeps data.
+// setEntry decodes the entry of a copy. The entry does not refer to data.
 func (f *copyFrame) setEntry(data []byte) error {
 	e, err := registry.ParseEntry(data)
 	if err != nil {

@@ -3,6 +3,7 @@ package gossip
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/gossip/protocol"
@@ -43,6 +44,8 @@ type question struct {
 	ofAll bool
 	list  *arrivingList // nil: the question is for a record
 
+	fewAnswers bool // see the constant
+
 	only    []protocol.NodeID // with ofAll, no other peers are asked; nil: all are
 	purges  bool              // see [registry.Ask]; a copy that must be ignored counts as lost
 	patient bool              // a client has no other source for its response
@@ -53,6 +56,12 @@ type question struct {
 	asked   protocol.Time
 	answers chan copyAnswer // closed when no more answers will come
 	lost    bool            // a stream ended before its answer, or was not ready; read this only after answers is closed
+	closed  atomic.Bool     // answers is closed, and the driver has forgotten the question
+}
+
+func (q *question) close() {
+	q.closed.Store(true)
+	close(q.answers)
 }
 
 // A copyAnswer says that the peer is asking the registry or sending a long
@@ -94,7 +103,7 @@ func (d *driver) ask(q *question, of protocol.NodeID) (number uint64) {
 		}
 	}
 	if len(q.conns) == 0 {
-		close(q.answers)
+		q.close()
 		return number
 	}
 	d.questions.open[number] = q
@@ -126,7 +135,7 @@ func (all *questions) answered(number uint64, conn protocol.Conn) {
 	}
 	if delete(q.conns, conn); len(q.conns) == 0 {
 		delete(all.open, number)
-		close(q.answers)
+		q.close()
 	}
 }
 
@@ -144,11 +153,15 @@ func (all *questions) streamEnded(conn protocol.Conn) {
 }
 
 // answerPeer answers a peer's question: at once if this node has a suitable
-// copy in memory, and otherwise when the registry has answered, or the disk if any
+// copy in memory or surely has none, and otherwise when the registry has answered, or the disk if any
 // copy will do.
 func (d *driver) answerPeer(l *link, number uint64, a registry.Ask) {
 	if len(l.exchange) >= mostWaiting {
 		return // the peer reads nothing, and gives up after acceptWithin
+	}
+	if d.local.Lacks(a) {
+		d.sendSoon(l, outgoing{frame: appendNone(nil, number)})
+		return
 	}
 	if diskMayHaveNewer := a.Negotiates() && d.questions.fills < mostFills; !diskMayHaveNewer {
 		cp, ok := d.local.Copy(a)

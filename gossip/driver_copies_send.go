@@ -54,7 +54,7 @@ type outgoing struct {
 	number uint64
 	ask    registry.Ask
 	list   *leavingList
-	pack   func() []byte // see [Node.SendParcels]
+	pack   func(dst []byte) []byte // see [Node.SendParcels]
 
 	hasTurn   bool   // sending it ends one of link.turns
 	skipsDisk bool   // memory had the copy; if that cannot be sent after all, the question is answered anew

@@ -87,6 +87,8 @@ type Local interface {
 	// BeganOn returns the position at which a peer's copy counts as fetched. Each stream has a memo.
 	BeganOn(memo *uint64, upto func(origin, epoch uint64) uint64) (began registry.Position, ok bool)
 	Copy(a registry.Ask) (cp registry.Copy, ok bool)
+	// Lacks reports whether Copy would surely find nothing, even after Recall or Fill. It must not wait.
+	Lacks(a registry.Ask) bool
 	// Recall reads an entry from disk, which Copy then sees until ctx ends.
 	Recall(ctx context.Context, a registry.Ask)
 	Fill(ctx context.Context, a registry.Ask) bool

@@ -9,8 +9,9 @@ import (
 )
 
 // SendParcels is [Node.Call] for offers to the cache of a member, which may bring their copies. They wait behind
-// earlier pushes. When their turn has come, pack must leave out each copy that is invalidated by then. It must not wait.
-func (n *Node) SendParcels(ctx context.Context, member uint64, pack func() []byte) ([]byte, error) {
+// earlier pushes. When their turn has come, pack appends the offers to dst. It must leave out each copy that is
+// invalidated by then, and must not wait.
+func (n *Node) SendParcels(ctx context.Context, member uint64, pack func(dst []byte) []byte) ([]byte, error) {
 	return n.awaitCall(ctx, func(d *driver, number uint64) {
 		for conn, l := range d.links {
 			if id, ready := d.core.Peer(conn); uint64(id) == member && ready {
@@ -29,7 +30,7 @@ func (n *Node) SendParcels(ctx context.Context, member uint64, pack func() []byt
 func (d *driver) sendParcels(l *link, o outgoing) {
 	d.step(protocol.Show{Conn: l.conn})
 	head := binary.BigEndian.AppendUint64(callFrame(kindParcels, o.number, nil), uint64(l.clock.reached(d.now())))
-	l.send(append(head, o.pack()...))
+	l.send(o.pack(head))
 }
 
 // serverOfParcels judges the copies of a call that has just come, and returns who answers it, or nil. If they cannot

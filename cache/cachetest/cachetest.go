@@ -58,7 +58,7 @@ func (Alone) FetchList(context.Context, uint64, ownership.ListRequest) (ownershi
 	return ownership.List{}, 0, false
 }
 
-func (Alone) SendParcels(context.Context, uint64, func() []byte) ([]byte, error) {
+func (Alone) SendParcels(context.Context, uint64, func([]byte) []byte) ([]byte, error) {
 	return nil, errNoPeer
 }
 

@@ -81,6 +81,13 @@ func (p *process) sendCopy(to *process, a registry.Ask, deliver func(delivery)) 
 func (p *process) answer(to *process, a registry.Ask, deliver func(delivery)) {
 	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)
 	defer cancel()
+	if a.Replica && a.Any {
+		p.recalls.Add(1)
+	}
+	if p.Lacks(a) {
+		p.send(to, func() { deliver(delivery{}) })
+		return
+	}
 	switch cp, ok := p.Copy(a); {
 	case ok && cp.Suits(a) && !a.Negotiates():
 	case a.Any:
@@ -191,10 +198,10 @@ func (m member) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry
 	}
 }
 
-func (m member) SendParcels(ctx context.Context, id uint64, pack func() []byte) ([]byte, error) {
+func (m member) SendParcels(ctx context.Context, id uint64, pack func([]byte) []byte) ([]byte, error) {
 	time.Sleep(4 * latency)                // behind earlier pushes
 	logged, read := m.logged(), time.Now() // as in sendCopy
-	offers := pack()
+	offers := pack(nil)
 	return m.call(ctx, id, func(replica *process) []byte {
 		m.offers.Add(1)
 		m.sent.Add(int64(len(offers)))

@@ -28,6 +28,12 @@ type node struct {
 	full atomic.Bool // the disk has no room for further copies
 	zone string
 
+	memory registry.Size // of the cache; 0: the default
+
+	// These count the reads of the disk that have found an entry.
+	readAlone, readTogether atomic.Int64
+	batches                 atomic.Int64 // the calls that read entries together
+
 	// The files of a member that has them. They lie outside its disk, so a crash spares them.
 	bodyDir string
 	room    int64         // for them; 0: as the store says
@@ -54,7 +60,25 @@ func (s slowStore) Get(key registry.Key) (*registry.Stored, error) {
 	if s.node.slow.Load() {
 		defer time.Sleep(slowRead)
 	}
-	return s.Store.Get(key)
+	e, err := s.Store.Get(key)
+	if e != nil {
+		s.node.readAlone.Add(1)
+	}
+	return e, err
+}
+
+func (s slowStore) GetAll(keys []registry.Key) ([]*registry.Stored, error) {
+	if s.node.slow.Load() {
+		defer time.Sleep(slowRead)
+	}
+	s.node.batches.Add(1)
+	list, err := s.Store.GetAll(keys)
+	for _, e := range list {
+		if e != nil {
+			s.node.readTogether.Add(1)
+		}
+	}
+	return list, err
 }
 
 func (s slowStore) Room() int64 {
@@ -106,7 +130,7 @@ func (w *world) start(n *node) {
 		p.proxy = w.newProxy()
 	}
 	o := cache.Defaults()
-	o.Logger, o.BodyDir = w.logger, n.bodyDir
+	o.Logger, o.BodyDir, o.Memory = w.logger, n.bodyDir, cmp.Or(n.memory, o.Memory)
 	o.Node, o.Store, o.Journal, o.Clock = n.name, slowStore{p.store, n}, p.store, p.store.Clock()
 	if n.isLeaf() {
 		o.Parent, o.Registries = p.newLeaf(), p.inherited()

@@ -26,6 +26,7 @@ type world struct {
 	line     *link.Line             // between the leaf and its parent; nil: there is none
 	heritage atomic.Pointer[[]byte] // what the leaf has last learned of the registries
 	offers   atomic.Int64           // the calls with which members have offered each other responses
+	recalls  atomic.Int64           // the questions with which replicas have fetched what was offered
 	sent     atomic.Int64           // the bytes of offers, and of the bodies that members have given each other
 }
 

@@ -2,6 +2,7 @@ package placement
 
 import (
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/wire"
@@ -35,9 +36,13 @@ type Offer struct {
 // A Parcel has what a [registry.Copy] has beyond its offer. The zero value is none.
 type Parcel struct {
 	Entry              []byte // in its binary form
+	Document           []byte // the end of Entry, if the sender keeps that apart; see [registry.SplitEntry]
 	HeldFor            time.Duration
 	Fresh, Provisional bool
 }
+
+// Len returns the length of the entry's binary form.
+func (p *Parcel) Len() int { return len(p.Entry) + len(p.Document) }
 
 // ShortBody is the length up to which a body may travel in a Parcel.
 const ShortBody = 64 << 10
@@ -84,17 +89,22 @@ func AppendOffers(dst []byte, list []Offer) []byte {
 			dst = binary.AppendUvarint(dst, number)
 		}
 	}
+	size := 0
+	for i := range list {
+		size += 3*binary.MaxVarintLen64 + list[i].Parcel.Len()
+	}
+	dst = slices.Grow(dst, size)
 	for i := range list {
 		o := &list[i]
-		for _, number := range []uint64{uint64(max(o.Idle, 0)), uint64(max(o.Parcel.HeldFor, 0)), uint64(len(o.Parcel.Entry))} {
+		for _, number := range []uint64{uint64(max(o.Idle, 0)), uint64(max(o.Parcel.HeldFor, 0)), uint64(o.Parcel.Len())} {
 			dst = binary.AppendUvarint(dst, number)
 		}
-		dst = append(dst, o.Parcel.Entry...)
+		dst = append(append(dst, o.Parcel.Entry...), o.Parcel.Document...)
 	}
 	return dst
 }
 
-// ParseOffers is the reverse of [AppendOffers]. The result does not refer to data.
+// ParseOffers is the reverse of [AppendOffers]. Only the entries of parcels refer to data.
 func ParseOffers(data []byte) ([]Offer, error) {
 	r := wire.Read(data)
 	bounded := func() int64 { return int64(min(r.Uvarint(), 1<<62)) } // so that no sum overflows
@@ -118,7 +128,9 @@ func ParseOffers(data []byte) ([]Offer, error) {
 	for i := 0; i < len(list) && r.Err == nil && r.Left() > 0; i++ {
 		o := &list[i]
 		o.Idle, o.Parcel.HeldFor = time.Duration(bounded()), time.Duration(bounded())
-		o.Parcel.Entry = append([]byte(nil), r.Next(r.Count("bytes of an entry", 1))...)
+		if entry := r.Next(r.Count("bytes of an entry", 1)); len(entry) > 0 {
+			o.Parcel.Entry = entry
+		}
 	}
 	if r.Err != nil {
 		return nil, r.Failed("offers")

@@ -27,6 +27,10 @@ func TestOffersKeepTheirForm(t *testing.T) {
 	if got, err := ParseOffers([]byte(form + "a later field")); !reflect.DeepEqual(got, list) {
 		t.Errorf("%+v, %v", got, err)
 	}
+	list[0].Parcel.Entry, list[0].Parcel.Document = []byte("en"), []byte("try")
+	if got := AppendOffers(nil, list); string(got) != form {
+		t.Errorf("with the document apart: %q, want %q", got, form)
+	}
 	if _, err := ParseOffers(AppendOffers(nil, make([]Offer, MostOffers+1))); err == nil {
 		t.Error("too many offers are read")
 	}
