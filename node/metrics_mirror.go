@@ -54,7 +54,7 @@ func mirrorFamilies() []family {
 				}
 			}
 		}},
-		ofBodies("edgecache_mirror_files", gauge, "Files of bodies from 16 KiB on.", func(s bodies.Stats) int64 { return int64(s.Files) }),
+		ofBodies("edgecache_mirror_files", gauge, "Bodies from 16 KiB on that have a file, or a part of a segment.", func(s bodies.Stats) int64 { return int64(s.Files) }),
 		ofBodies("edgecache_mirror_file_bytes", gauge, "Size of the files of bodies; a part of `edgecache_store_bytes`.", func(s bodies.Stats) int64 { return s.Bytes }),
 		ofBodies("edgecache_mirror_files_evicted_total", counter, "Files evicted to keep to `store.max_bytes`.", func(s bodies.Stats) int64 { return s.Evicted }),
 		ofBodies("edgecache_mirror_files_damaged_total", counter, "Files that were cut, damaged or deleted.", func(s bodies.Stats) int64 { return s.Damaged }),

@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/mirror"
+	"github.com/edgecache/edgecache/mirror/bodies/segment"
 	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -21,6 +22,9 @@ const (
 	fileBytes  = 40_000
 	filesAFull = 40 // disk
 )
+
+// roomFor returns the room for so many responses and the table of their segments, with a little to spare.
+func roomFor(files int64) int64 { return files*segment.Space(fileBytes) + 2*segment.Block }
 
 // A disks is a cluster whose responses are files, and whose disks have room for few of them.
 type disks struct {
@@ -35,7 +39,7 @@ func withDisks(t *testing.T, members uint64, prepare func(*node), test func(disk
 		w.source = newSource(mirrored, fileBytes)
 		w.source.ttl, w.source.shortLived = 72*time.Hour, "dead"
 		for _, n := range w.net.members {
-			n.bodyDir, n.room = t.TempDir(), filesAFull*(fileBytes+100)
+			n.bodyDir, n.room = t.TempDir(), roomFor(filesAFull)
 			if prepare != nil {
 				prepare(n)
 			}
@@ -302,7 +306,7 @@ func TestANewVersionDemotesNoLastCopy(t *testing.T) { keepsLastCopies(t, 2) }
 func keepsLastCopies(t *testing.T, version int) {
 	small := func(n *node) {
 		if n.id == 1 {
-			n.room = 3 * (fileBytes + 100)
+			n.room = roomFor(3)
 		}
 	}
 	withDisks(t, 3, small, func(d disks) {

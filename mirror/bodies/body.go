@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/mirror/bodies/segment"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -31,7 +32,9 @@ type body struct {
 	reading atomic.Bool  // it has readers
 	users   atomic.Int32 // its holds, and the callers of [Store.find]
 
-	checked *checks // it does not change once the store has the body
+	// These do not change once the store has the body.
+	checked *checks
+	item    segment.Item // its part of the file, if that is a segment
 
 	// The store's mutex protects these.
 	slot     int32         // 0: it is no whole file

@@ -114,7 +114,7 @@ func (b *body) check(block int64, first, anew bool) error {
 	deleted := first && ended && isUnlinked(file, info)
 	b.mu.Lock()
 	sums, filed := b.sums, b.filed
-	cut := ended && info.Size() < b.onDisk
+	cut := ended && info.Size() < b.item.Offset()+b.onDisk
 	deleted = deleted && !b.forgotten
 	b.mu.Unlock()
 	switch {
@@ -133,7 +133,8 @@ func (b *body) check(block int64, first, anew bool) error {
 	if b.checked.use(block, is, now, ended && filed > Short) && !anew {
 		return nil
 	}
-	if err := checkBlock(file, block*blockSize, min((block+1)*blockSize, filed), sums[block]); err != nil {
+	base := b.item.Offset()
+	if err := checkBlock(file, base+block*blockSize, base+min((block+1)*blockSize, filed), sums[block]); err != nil {
 		return err
 	}
 	b.checked.note(block, is, now)
@@ -143,6 +144,10 @@ func (b *body) check(block int64, first, anew bool) error {
 // setTimes dates a whole file, and keeps its checks unless somebody else has changed it too. After
 // an error, the file is at worst checked again, or evicted a little early.
 func (b *body) setTimes(to time.Time) {
+	if !b.item.IsZero() {
+		_ = b.store.segments.SetUsed(parseID(b.id), b.item, to)
+		return
+	}
 	to = to.Truncate(time.Microsecond) // not all file systems keep nanoseconds
 	before, err := b.file.Stat()
 	if err != nil || os.Chtimes(b.store.path(b.id), to, to) != nil {

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/edgecache/edgecache/mirror/bodies/pagecache"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -98,7 +99,7 @@ func (f *checkedFile) scrub(steps int) {
 func (f *checkedFile) evict() {
 	f.must(f.file.Sync())
 	f.must(unix.Fadvise(int(f.file.Fd()), 0, 0, unix.FADV_DONTNEED))
-	if cached, err := isCached(f.file, 0, 1); cached || err != nil {
+	if cached, err := pagecache.Has(f.file, 0, 1); cached || err != nil {
 		f.t.Skip("this file system has no page cache to drop")
 	}
 }

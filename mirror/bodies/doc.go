@@ -10,7 +10,9 @@
 //	passing   if it outgrows its limit or the disk: the download ends, and nothing stays. The first
 //	          client takes over the sender, and each other one gets its own
 //
-// The disk also keeps the longer documents of records as files, see [Store.Put].
+// The disk also keeps the longer documents of records, see [Store.Put]. Up to [MostInSegment], such a document is an item
+// of a segment, and otherwise a file. An item has the bytes that its file would have, and is read, checked,
+// evicted and swept like one. So "file" stands for both, except where a comment names items.
 //
 // One budget bounds these bodies in memory and the documents that are being sent, see [Store.Pin].
 //
@@ -29,6 +31,7 @@
 //
 //	store.go, store_open.go         the Store, its options and open files
 //	store_documents.go              long documents of records as files
+//	store_items.go                  the shorter of them as items, in the files of package segment
 //	store_evict.go, index.go        evicts files from a full disk, in the order of package eviction
 //	store_sweep.go, store_scrub.go  finds files at the start, removes unused ones, looks for damage
 //	store_memory.go, budget.go      the memory limit, its timeouts, and spilling to disk
@@ -36,5 +39,5 @@
 //	body.go                         a body's stage and bytes
 //	reader*.go                      follows a body, also beyond what was kept
 //	file.go, checks.go              the file format and its checksums; how long a check holds
-//	pages_*.go, system_*.go         the page cache and the limit of descriptors
+//	system_*.go                     the limit of descriptors, and reads without I/O; see also package pagecache
 package bodies

@@ -20,7 +20,7 @@ import (
 //	the CRC-32C of all since the body              4 bytes
 //	magic
 //
-// So a file whose download has not ended is invalid.
+// So a file whose download has not ended is invalid. An item of a segment has the same bytes.
 const (
 	blockSize  = 1 << 20
 	magic      = "ecbody1\n"
@@ -47,7 +47,8 @@ type trailer struct {
 	sums   []uint32
 }
 
-func (t trailer) encode() (b []byte) {
+func (t trailer) encode() []byte {
+	b := make([]byte, 0, fileSize(t.key, t.length)-t.length)
 	for _, sum := range t.sums {
 		b = binary.LittleEndian.AppendUint32(b, sum)
 	}

@@ -3,18 +3,22 @@ package bodies
 import (
 	"container/heap"
 	"encoding/hex"
+	"maps"
+	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/mirror/bodies/segment"
 	"github.com/edgecache/edgecache/mirror/eviction"
 )
 
-// An index has the whole files in the order of their eviction priority. Apart from the checks, it holds no pointers and
-// about 90 bytes for each file, so that a million of them cost the garbage collector nothing.
+// An index has the whole files and the items of segments, in the order of their eviction priority. Apart from the checks, it holds no pointers and
+// about 120 bytes for each file, so that a million of them cost the garbage collector nothing.
 type index struct {
 	at     map[[idBytes]byte]int32
 	slots  []slot // slots[0] stands for no file
 	unused []int32
 	bytes  int64
+	items  int // how many slots have one
 	tiers  [eviction.Tiers]tier
 
 	checked map[int32]*checks // by slot, of the files above Short that have been open
@@ -31,6 +35,11 @@ type slot struct {
 	tier  eviction.Tier
 
 	orphaned bool // see [Store.Orphan]
+
+	item   segment.Item // zero: it has a file of its own
+	dated  uint32       // the time of use that the item's entry has, in Unix s
+	opened bool         // the item may have had readers
+	held   bool         // the item's record is being written
 }
 
 // A tier is a heap of slots, whose top is the least recently used file.
@@ -49,9 +58,11 @@ func (t *tier) Swap(i, j int) {
 	t.slot(i).place, t.slot(j).place = int32(i), int32(j)
 }
 
-func (t *tier) Push(at any) {
+func (t *tier) Push(at any) { t.append(at.(int32)) }
+
+func (t *tier) append(at int32) {
 	last := len(t.heap)
-	t.heap = append(t.heap, at.(int32))
+	t.heap = append(t.heap, at)
 	t.slot(last).place = int32(last)
 	t.bytes += t.slot(last).size
 }
@@ -100,6 +111,29 @@ func (x *index) add(id [idBytes]byte, size int64, used time.Time) (at int32) {
 	return at
 }
 
+// addItem is add for an item of a segment.
+func (x *index) addItem(id [idBytes]byte, item segment.Item, used time.Time) (at int32) {
+	at = x.add(id, segment.Space(item.Size()), used)
+	x.slots[at].item, x.slots[at].dated = item, uint32(used.Unix())
+	x.items++
+	return at
+}
+
+// addLike adds a file with the facts of an item that was removed.
+func (x *index) addLike(item slot, size int64) {
+	at := x.add(item.id, size, time.Unix(0, item.used))
+	s := &x.slots[at]
+	s.ends, s.tag, s.orphaned, s.held = item.ends, item.tag, item.orphaned, item.held
+	x.move(at, item.tier, time.Unix(0, item.used))
+}
+
+// grow makes room for n more files.
+func (x *index) grow(n int) {
+	at := make(map[[idBytes]byte]int32, len(x.at)+n)
+	maps.Copy(at, x.at)
+	x.at, x.slots = at, slices.Grow(x.slots, n)
+}
+
 // move gives a file another place in the order, and reports whether that differs.
 func (x *index) move(at int32, to eviction.Tier, used time.Time) bool {
 	s := &x.slots[at]
@@ -122,12 +156,21 @@ func (x *index) remove(at int32) {
 	delete(x.at, x.slots[at].id)
 	delete(x.checked, at)
 	x.bytes -= x.slots[at].size
+	if !x.slots[at].item.IsZero() {
+		x.items--
+	}
 	x.unused = append(x.unused, at)
 }
 
 func (x *index) isUsed(at int32) bool { return at != 0 && x.at[x.slots[at].id] == at }
 
-func (x *index) shelve(at int32)   { heap.Push(&x.tiers[x.slots[at].tier], at) }
+// shelve is heap.Push without its allocation.
+func (x *index) shelve(at int32) {
+	t := &x.tiers[x.slots[at].tier]
+	t.append(at)
+	heap.Fix(t, t.Len()-1)
+}
+
 func (x *index) unshelve(at int32) { heap.Remove(&x.tiers[x.slots[at].tier], int(x.slots[at].place)) }
 
 func (x *index) shelves() (all [eviction.Tiers]eviction.Shelf) {

@@ -62,17 +62,16 @@ func (r *Reader) check(at int64, anew bool) error {
 
 // failed gives up the body after an error of its file, and returns the error.
 func (r *Reader) failed(err error) error {
-	if err == nil {
-		return nil
-	}
-	b := r.body
-	b.mu.Lock()
-	closed := r.closed
-	b.mu.Unlock()
-	if !closed {
-		b.store.discard(b, err)
+	if err != nil && !r.isClosed() {
+		r.body.store.discard(r.body, err)
 	}
 	return err
+}
+
+func (r *Reader) isClosed() bool {
+	r.body.mu.Lock()
+	defer r.body.mu.Unlock()
+	return r.closed
 }
 
 // A Span is some bytes in memory, or in a file. Other readers share the file, so its offset means nothing.
@@ -87,6 +86,7 @@ func (r *Reader) next(most int64, anew bool) (Span, error) {
 	s, err := r.await(most)
 	if s.File != nil {
 		err = r.check(s.At, anew)
+		s.At += r.body.item.Offset()
 	}
 	return s, err
 }
@@ -130,10 +130,13 @@ func (r *Reader) Read(p []byte) (int, error) {
 	if err == io.EOF {
 		err = errDamaged
 	}
+	if r.isClosed() { // an item may have been erased during the read
+		return 0, os.ErrClosed
+	}
 	return n, r.failed(err)
 }
 
-// Next is Read for a caller that needs no buffer. The span is valid until the next call. If its file
+// Next is Read for a caller that needs no buffer. The span is valid until the next call, or Close. If its file
 // has fewer bytes, the file was cut.
 func (r *Reader) Next(most int64) (Span, error) {
 	s, err := r.next(most, false)

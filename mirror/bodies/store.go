@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/lowprio"
+	"github.com/edgecache/edgecache/mirror/bodies/segment"
 	"github.com/edgecache/edgecache/mirror/eviction"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -66,6 +67,11 @@ type Store struct {
 	began   time.Time
 	loops   lowprio.Loops
 
+	segments   *segment.Log
+	hasItems   atomic.Bool // the index has the items of earlier processes
+	refused    atomic.Bool // the file system gets no segments
+	reclaiming sync.Mutex  // lets one call load, reclaim or move items at a time; taken before all others
+
 	written, evicted, damaged atomic.Int64
 	warming                   atomic.Bool // see [Store.Warm]
 	failing                   atomic.Bool // the last file could not be written
@@ -76,6 +82,7 @@ type Store struct {
 	unfiled  map[*body]struct{} // the bodies that are no whole files
 	open     list.List          // of the other bodies, the least recently used first
 	files    *index
+	listed   []segment.Entry // what the table had, until [Store.Load] takes it
 	swept    cursor
 	doubted  cursor    // the sweep has looked at each file since [Store.Doubt] when it has come this far
 	searched time.Time // see [Store.searchLocked]
@@ -111,7 +118,10 @@ func New(o Options) *Store {
 	if o.Lost == nil {
 		o.Lost = func(registry.Key, string) {}
 	}
-	return &Store{Options: o, began: time.Now(), byID: map[string]*body{}, unfiled: map[*body]struct{}{}, files: newIndex(), loaded: o.Dir == ""}
+	s := &Store{Options: o, began: time.Now(), byID: map[string]*body{}, unfiled: map[*body]struct{}{}, files: newIndex(), loaded: o.Dir == ""}
+	s.segments = segment.New(filepath.Join(o.Dir, "segments"), s.segmentSize)
+	s.hasItems.Store(o.Dir == "")
+	return s
 }
 
 const idBytes = 16
@@ -209,7 +219,7 @@ func (s *Store) touch(b *body) {
 		s.open.MoveToBack(b.place)
 	}
 	if lags {
-		b.dated = now
+		b.dated, s.files.slots[b.slot].dated = now, uint32(now.Unix())
 	}
 	s.mu.Unlock()
 	if lags {
@@ -263,6 +273,9 @@ func (s *Store) keep(b *body, size int64) {
 	s.promised, b.promised = s.promised-b.promised, 0
 	delete(s.unfiled, b)
 	if stale := s.files.find(b.id); stale != 0 { // Load has listed a file that was deleted before this download
+		if item := s.files.slots[stale].item; !item.IsZero() {
+			s.segments.Drop(item, true)
+		}
 		s.written.Add(-s.files.slots[stale].size)
 		s.files.remove(stale)
 	}
@@ -288,13 +301,19 @@ func (s *Store) remove(b *body) bool {
 }
 
 // takeOutLocked takes a file out of the index, and returns its body for [Store.delete]. A closed file
-// gets a body that nobody can read, so that nobody opens the file meanwhile.
+// gets a body that nobody can read, so that nobody opens the file meanwhile. A closed item is dropped at once, and gets nil.
 func (s *Store) takeOutLocked(at int32) *body {
 	file := s.files.slots[at]
 	s.files.remove(at)
 	id := file.name()
 	b := s.byID[id]
-	if b == nil || b.slot != at {
+	closed := b == nil || b.slot != at
+	if closed && !file.item.IsZero() {
+		s.segments.Drop(file.item, file.opened)
+		s.written.Add(-file.size)
+		return nil
+	}
+	if closed {
 		gone := newBody(s, registry.Key{}, id, 0)
 		gone.onDisk, gone.end = file.size, ErrMissing
 		if b == nil {
@@ -309,9 +328,12 @@ func (s *Store) takeOutLocked(at int32) *body {
 	return b
 }
 
-// delete ends the removal of a body.
+// delete ends the removal of a body, which may be nil.
 func (s *Store) delete(b *body) {
-	if hadFile := b.forget(); hadFile {
+	if b == nil {
+		return
+	}
+	if hadFile := b.forget(); hadFile && b.item.IsZero() {
 		s.unlink(b.id)
 	}
 	s.mu.Lock()
@@ -323,7 +345,12 @@ func (s *Store) delete(b *body) {
 
 // free gives back the room of a body that was removed, and has no reader any more.
 func (s *Store) free(b *body, written int64) {
-	s.written.Add(-s.space(written))
+	space := s.space(written)
+	if !b.item.IsZero() {
+		space = segment.Space(written)
+		s.segments.Drop(b.item, true)
+	}
+	s.written.Add(-space)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reserved, b.charged = s.reserved-b.charged, 0
@@ -339,14 +366,15 @@ func (s *Store) unlink(id string) {
 // discard gives up a body whose file is not what was written.
 func (s *Store) discard(b *body, why error) {
 	if !b.stop(why) && s.remove(b) {
-		s.noteDamage(b, why)
+		s.noteDamage(b.key, b.id, why)
 	}
 	s.Lost(b.key, b.id)
 }
 
-func (s *Store) noteDamage(b *body, why error) {
+func (s *Store) noteDamage(key registry.Key, id string, why error) {
 	s.damaged.Add(1)
-	s.Logger.Warn("the file of a large body is damaged or gone, so the body is fetched again", "registry", b.key.Registry, "file", s.path(b.id), "err", why)
+	s.segments.EndSegment() // somebody may have deleted the one that is being written
+	s.Logger.Warn("the file of a large body is damaged or gone, so the body is fetched again", "registry", key.Registry, "id", id, "err", why)
 }
 
 // noteWrite logs when files can no longer be written.
@@ -356,7 +384,7 @@ func (s *Store) noteWrite(err error) {
 	}
 }
 
-// Stats describe the files.
+// Stats describe the files, among which the items of segments count.
 type Stats struct {
 	Files            int   // that are whole
 	Bytes            int64 // of their blocks, also of downloads and of deleted files that are still being read
@@ -367,7 +395,7 @@ type Stats struct {
 func (s *Store) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return Stats{Files: len(s.files.at), Bytes: s.written.Load(), Evicted: s.evicted.Load(), Damaged: s.damaged.Load()}
+	return Stats{Files: len(s.files.at), Bytes: s.written.Load() + s.overhead(), Evicted: s.evicted.Load(), Damaged: s.damaged.Load()}
 }
 
 // Close ends all downloads, and waits for them.
@@ -388,4 +416,5 @@ func (s *Store) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closeIdleLocked(s.open.Len())
+	s.segments.Close()
 }

@@ -6,14 +6,15 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"io"
 	"os"
+	"strconv"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/klauspost/compress/s2"
 
+	"github.com/edgecache/edgecache/mirror/bodies/pagecache"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -43,16 +44,20 @@ func Pays(document []byte) bool {
 	if length := int64(len(document)); length >= leastHashed || length < LeastFiled {
 		return IsFiled(length)
 	}
+	if bytes.HasPrefix(document, []byte("\x1f\x8b\x08")) { // gzip does not shrink again
+		return true
+	}
 	packed := s2.EstimateBlockSize(document)
 	return packed < 0 || packed >= LeastFiled
 }
 
 // DocumentID returns an id that all nodes derive from a document. A body belongs to one key, so that counts too.
 func DocumentID(key registry.Key, document []byte) string {
+	var buffer [256]byte
 	sum := sha256.New()
-	fmt.Fprintf(sum, "%q%q", key.Registry, key.Name)
+	sum.Write(strconv.AppendQuote(strconv.AppendQuote(buffer[:0], key.Registry), key.Name))
 	sum.Write(document)
-	return hex.EncodeToString(sum.Sum(nil)[:idBytes])
+	return hex.EncodeToString(sum.Sum(buffer[:0])[:idBytes])
 }
 
 // ContentID returns the id by which members compare a document. It differs from [DocumentID], under which a leaf may still have the download.
@@ -99,8 +104,11 @@ func (s *Store) ContentOf(key registry.Key, id string, length int64) (content st
 	return id, err == nil // it was a download
 }
 
-// Put returns a hold on a sound file with a document, or nil if there can be none. It waits for the disk without limit.
-func (s *Store) Put(key registry.Key, id string, document []byte) *Download {
+// A Hold keeps the sweep away from a body.
+type Hold interface{ Release() }
+
+// Put returns a hold on a sound file or item with a document, or nil if there can be none. It waits for the disk without limit.
+func (s *Store) Put(key registry.Key, id string, document []byte) Hold {
 	length := int64(len(document))
 	if old, err := s.Hold(key, id); err == nil {
 		if s.Has(key, id) && s.holds(key, id, document) {
@@ -108,13 +116,18 @@ func (s *Store) Put(key registry.Key, id string, document []byte) *Download {
 		}
 		old.Release()
 	}
+	if s.isForSegment(length) {
+		if hold := s.putItem(key, id, document); !s.refused.Load() {
+			return hold
+		}
+	}
 	if s.Inodes() <= 0 { // in its record, the document needs no inode, and displaces no file
 		return nil
 	}
 	w := &writer{body: newBody(s, key, id, length), in: Incoming{Length: length}}
 	w.holds, w.released = 1, true // its readers have a record already, and must not wait until the disk has one
 	s.mu.Lock()
-	vacant := s.byID[id] == nil && s.files.find(id) == 0 && !s.closed
+	vacant := s.isVacantLocked(id)
 	if vacant {
 		s.byID[id] = w.useLocked()
 	}
@@ -184,7 +197,7 @@ func (s *Store) IsReady(id string) bool {
 	now := time.Now()
 	s.mu.Lock()
 	b := s.byID[id]
-	isOpen := b != nil && b.place != nil && b.local && now.Sub(b.dated) < useLag-time.Minute
+	isOpen := b != nil && b.place != nil && b.local && now.Sub(b.dated) < useLag-time.Minute && !s.segments.IsBusy(b.item)
 	if isOpen {
 		s.open.MoveToBack(b.place) // so it is still open when the caller comes for it
 	}
@@ -193,7 +206,7 @@ func (s *Store) IsReady(id string) bool {
 	if trusted || !isOpen {
 		return trusted
 	}
-	if cached, _ := isCached(b.file, 0, b.length); !cached { // CheckReady tells operators of an error
+	if cached, _ := pagecache.Has(b.file, b.item.Offset(), b.length); !cached { // CheckReady tells operators of an error
 		return false
 	}
 	s.mu.Lock()
@@ -207,7 +220,7 @@ func CheckReady(file *os.File) error {
 	if err := prepare(file); err != nil {
 		return err
 	}
-	_, err := isCached(file, 0, 1)
+	_, err := pagecache.Has(file, 0, 1)
 	return err
 }
 

@@ -9,10 +9,11 @@ import (
 
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/mirror/bodies"
+	"github.com/edgecache/edgecache/mirror/bodies/pagecache"
 )
 
 func TestAFileIsReadyOnlyWhileItIsOpenAndInThePageCache(t *testing.T) {
-	s, document := open(t, bodies.Options{Dir: t.TempDir(), MostOpen: 2}), noise(100<<10)
+	s, document := open(t, bodies.Options{Dir: t.TempDir(), MostOpen: 2}), noise(bodies.MostInSegment+1)
 	closed, dropped, cached := bodies.NewID(), bodies.NewID(), bodies.NewID()
 	for _, id := range []string{closed, dropped, cached} {
 		s.Put(key, id, document).Release()
@@ -33,14 +34,29 @@ func TestAFileIsReadyOnlyWhileItIsOpenAndInThePageCache(t *testing.T) {
 	}
 }
 
-func TestAFileOnTmpfsIsReady(t *testing.T) {
-	var system unix.Statfs_t
-	if unix.Statfs("/dev/shm", &system) != nil || system.Type != unix.TMPFS_MAGIC || unix.Access("/dev/shm", unix.W_OK) != nil {
-		t.Skip("/dev/shm is no tmpfs that may be written")
+func TestAnItemIsReadyOnceItIsWarm(t *testing.T) {
+	s := open(t, bodies.Options{Dir: t.TempDir()})
+	p := putPages(t, s, 2)[1]
+	file := must(os.Open(segmentsIn(s.Dir)[0]))
+	defer file.Close()
+	must(0, file.Sync())
+	must(s.Open(p.key, p.id)).Close()
+	testkit.Until(t, "the page cache lacks the item", func() bool {
+		pagecache.Drop(file, pageSpace, 0)
+		cached, _ := pagecache.Has(file, pageSpace, pageSize)
+		return !cached
+	})
+	if bodies.CheckReady(file) != nil {
+		t.Skip("this file system cannot tell that a read needs no I/O")
 	}
-	dir := must(os.MkdirTemp("/dev/shm", "edgecache-"))
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	s, id := open(t, bodies.Options{Dir: dir}), bodies.NewID()
+	if s.IsReady(p.id) {
+		t.Error("it is ready, although only the item before it is in the page cache")
+	}
+	testkit.Until(t, "the item is warm", func() bool { s.Warm(p.key, p.id); return s.IsReady(p.id) })
+}
+
+func TestAFileOnTmpfsIsReady(t *testing.T) {
+	s, id := open(t, bodies.Options{Dir: onTmpfs(t)}), bodies.NewID()
 	s.Put(key, id, noise(100<<10)).Release()
 	if !s.IsReady(id) {
 		t.Error("the file is not ready")

@@ -86,7 +86,7 @@ func (s *Store) RoomFor(tier eviction.Tier, used time.Time) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	shelves := s.files.shelves()
-	return room - (s.files.bytes - eviction.Yielding(&shelves, tier, used)) - max(s.reserved, s.promised)
+	return room - (s.files.bytes - eviction.Yielding(&shelves, tier, used)) - max(s.reserved, s.promised) - s.overhead()
 }
 
 // BytesOf returns the bytes of the files in a tier.
@@ -104,6 +104,7 @@ func (s *Store) Trim() bool {
 	s.mu.Unlock()
 	s.review(reviewFiles)
 	s.freeInodes(0)
+	s.reclaim()
 	return s.trimTo(s.Keep())
 }
 
@@ -127,8 +128,35 @@ func (s *Store) review(most int32) {
 	}
 }
 
+// One hole for many items costs far less than one for each. So an eviction among items frees one part in aheadPart
+// of the room more than is needed, but at most mostAhead.
+const aheadPart, mostAhead = 512, 1 << 20
+
+// trimTo reports whether all fits into the room. Dropped items give back their space before any other is evicted.
+// Only so much is evicted for those that cannot, or a failing disk would cost all files.
 func (s *Store) trimTo(room int64) bool {
-	return s.evictWhile(func() bool { return s.files.bytes+s.reserved > room })
+	for !s.fitsInto(room) {
+		if s.reclaim(); s.fitsInto(room) {
+			break
+		}
+		table, garbage := s.segments.Overhead()
+		madeUp := min(garbage, 2*segmentSizeFor(room))
+		most := room - table - madeUp
+		if table > 0 {
+			most -= min(room/aheadPart, mostAhead)
+		}
+		if !s.evictWhile(func() bool { return s.files.bytes+s.reserved > most }) || madeUp < garbage {
+			s.reclaim()
+			return s.fitsInto(room)
+		}
+	}
+	return true
+}
+
+func (s *Store) fitsInto(room int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.files.bytes+s.reserved+s.overhead() <= room
 }
 
 // freeInodes evicts files until so many can be added, and reports whether they can. If other programs have
@@ -138,9 +166,14 @@ func (s *Store) freeInodes(wanted int64) bool {
 	if spare >= wanted {
 		return true
 	}
-	most := s.Stats().Files - int(wanted-spare)
-	return most >= 0 && s.evictWhile(func() bool { return len(s.files.at) > most })
+	defer s.reclaim()
+	s.mu.Lock()
+	most := s.inodesLocked() - int(wanted-spare)
+	s.mu.Unlock()
+	return most >= 0 && s.evictWhile(func() bool { return s.inodesLocked() > most })
 }
+
+func (s *Store) inodesLocked() int { return len(s.files.at) - s.files.items + s.segments.Segments() }
 
 // evictWhile deletes files as long as there is a lack of room, and reports whether that has ended.
 func (s *Store) evictWhile(lacksLocked func() bool) bool {

@@ -3,9 +3,14 @@ package bodies
 import (
 	"cmp"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"time"
+
+	"github.com/edgecache/edgecache/mirror/bodies/pagecache"
+	"github.com/edgecache/edgecache/mirror/bodies/segment"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A whole file has a body only while it is open. All readers share that descriptor, and the files
@@ -18,7 +23,7 @@ const mostOpen = 8192
 func (s *Store) find(id string) (*body, error) {
 	s.mu.Lock()
 	b := s.byID[id].useLocked()
-	closedFile := b == nil && s.mayHaveLocked(id)
+	closedFile, item := b == nil && s.mayHaveLocked(id), s.itemLocked(id)
 	s.mu.Unlock()
 	switch {
 	case b != nil:
@@ -26,11 +31,18 @@ func (s *Store) find(id string) (*body, error) {
 	case !closedFile:
 		return nil, ErrMissing
 	}
-	opened, err := s.openFile(id)
+	opened, err := s.openFile(id, item, true)
+	if err != nil {
+		_ = s.loadItems() // it may be one of them; Load reports an error
+	}
 	s.mu.Lock()
-	if b = s.byID[id]; b == nil && err == nil && s.mayHaveLocked(id) {
+	moved := s.itemLocked(id) != item
+	if b = s.byID[id]; b == nil && err == nil && s.mayHaveLocked(id) && !moved {
 		b, opened = opened, nil
 		s.byID[id], b.slot = b, s.indexLocked(parseID(id), b.onDisk, b.dated)
+		if file := &s.files.slots[b.slot]; !item.IsZero() {
+			file.opened, b.dated = true, time.Unix(int64(file.dated), 0)
+		}
 		b.checked = cmp.Or(s.files.checked[b.slot], b.checked)
 		s.noteOpenLocked(b.useLocked())
 	} else {
@@ -41,7 +53,9 @@ func (s *Store) find(id string) (*body, error) {
 	switch {
 	case b != nil:
 		return b, nil
-	case err == nil || s.dropUnreadable(id, err):
+	case moved:
+		return s.find(id)
+	case err == nil || s.dropUnreadable(id, item, err):
 		return nil, ErrMissing
 	}
 	return nil, err
@@ -51,6 +65,9 @@ func (s *Store) mayHaveLocked(id string) bool {
 	return s.files.find(id) != 0 || !s.loaded && !s.closed && IsID(id)
 }
 
+// itemLocked returns the zero value unless the index has a body in a segment.
+func (s *Store) itemLocked(id string) segment.Item { return s.files.slots[s.files.find(id)].item }
+
 // indexLocked returns the slot of a file from an earlier process, and adds it if it is new.
 func (s *Store) indexLocked(id [idBytes]byte, size int64, used time.Time) int32 {
 	if at := s.files.at[id]; at != 0 {
@@ -58,48 +75,69 @@ func (s *Store) indexLocked(id [idBytes]byte, size int64, used time.Time) int32 
 	}
 	size = s.space(size)
 	s.written.Add(size)
-	if now := time.Now(); used.After(now) { // the clock was set back
-		used = now
-	}
-	return s.files.add(id, size, used)
+	return s.files.add(id, size, notAfter(time.Now(), used))
 }
 
-// openFile returns the body of a whole file, which the store does not know yet.
-func (s *Store) openFile(id string) (*body, error) {
-	file, err := os.Open(s.path(id))
+// notAfter corrects a time from before the clock was set back.
+func notAfter(now, t time.Time) time.Time {
+	if t.After(now) {
+		return now
+	}
+	return t
+}
+
+// openFile returns the body of a whole file or an item, which the store does not know yet. With toRead, more than its key is wanted.
+func (s *Store) openFile(id string, item segment.Item, toRead bool) (*body, error) {
+	file, err := s.descriptorOf(id, item)
 	if err != nil {
 		return nil, err
 	}
 	local := prepare(file) == nil
 	info, err := file.Stat()
 	var t trailer
-	if err == nil {
+	switch {
+	case err != nil:
+	case item.IsZero():
 		t, err = readTrailer(file, info.Size())
+	case info.Size() < item.Offset()+item.Size():
+		err = errDamaged
+	default:
+		if toRead {
+			pagecache.Fetch(file, item.Offset(), item.Size())
+		}
+		t, err = readTrailer(io.NewSectionReader(file, item.Offset(), item.Size()), item.Size())
 	}
 	if err != nil {
 		_ = file.Close() // it was only read
 		return nil, err
 	}
 	b := wholeBody(s, id, t)
-	b.file, b.local, b.dated = file, local, info.ModTime()
+	b.file, b.item, b.local, b.dated = file, item, local, info.ModTime()
 	return b, nil
 }
 
+func (s *Store) descriptorOf(id string, item segment.Item) (*os.File, error) {
+	if item.IsZero() {
+		return os.Open(s.path(id))
+	}
+	return s.segments.OpenItem(item)
+}
+
 // dropUnreadable deletes a closed file if an error of openFile shows that it is lost, and reports whether it does.
-func (s *Store) dropUnreadable(id string, why error) bool {
+func (s *Store) dropUnreadable(id string, item segment.Item, why error) bool {
 	if !errors.Is(why, errDamaged) && !errors.Is(why, fs.ErrNotExist) {
 		return false
 	}
 	s.mu.Lock()
-	at, closed := s.files.find(id), s.byID[id] == nil
+	at, closed := s.files.find(id), s.byID[id] == nil && s.itemLocked(id) == item
 	var b *body
 	if closed && at != 0 {
 		b = s.takeOutLocked(at)
 	}
 	s.mu.Unlock()
-	if b != nil {
+	if closed && at != 0 {
 		s.delete(b)
-		s.noteDamage(b, why)
+		s.noteDamage(registry.Key{}, id, why)
 	} else if closed && errors.Is(why, errDamaged) {
 		s.unlink(id)
 	}

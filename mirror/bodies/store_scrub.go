@@ -1,6 +1,11 @@
 package bodies
 
-import "time"
+import (
+	"time"
+
+	"github.com/edgecache/edgecache/mirror/bodies/pagecache"
+	"github.com/edgecache/edgecache/mirror/bodies/segment"
+)
 
 // scrubEvery is the least time between the beginnings of two passes.
 const scrubEvery = 24 * time.Hour
@@ -20,15 +25,15 @@ func (s *Store) Scrub() {
 	if checked == nil {
 		return
 	}
-	own, err := s.openFile(id) // advice to the kernel holds for all readers of a descriptor
+	own, err := s.openFile(id, segment.Item{}, false) // advice to the kernel holds for all readers of a descriptor
 	if err != nil {
-		s.dropUnreadable(id, err)
+		s.dropUnreadable(id, segment.Item{}, err)
 		return
 	}
 	defer own.closeFile()
 	own.checked = checked
 	from := block * blockSize
-	restore := readOnce(own.file, from, min(blockSize, own.onDisk-from))
+	restore := pagecache.ReadOnce(own.file, from, min(blockSize, own.onDisk-from))
 	err = own.check(block, false, true)
 	if restore(); err == nil {
 		return

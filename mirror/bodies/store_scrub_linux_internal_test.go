@@ -3,6 +3,8 @@ package bodies
 import (
 	"testing"
 	"time"
+
+	"github.com/edgecache/edgecache/mirror/bodies/pagecache"
 )
 
 func TestADailyScrubFindsDamageBlockByBlock(t *testing.T) {
@@ -34,7 +36,7 @@ func TestAScrubLeavesAColdFileClosedUnchangedAndUncached(t *testing.T) {
 			f.evict()
 			<-time.After(scrubEvery)
 			f.scrub(10)
-			cached, _ = isCached(f.file, 0, blockSize)
+			cached, _ = pagecache.Has(f.file, 0, blockSize)
 		}
 		if cached || f.stamp() != before || f.store.open.Len() != 0 {
 			f.t.Errorf("cached: %t, changed: %t, %d open", cached, f.stamp() != before, f.store.open.Len())

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/mirror/bodies/segment"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -21,29 +22,48 @@ func (s *Store) Load(ctx context.Context) {
 	if s.Dir == "" {
 		return
 	}
+	itemsErr := s.loadItems()
 	found, err := listFiles(ctx, s.Dir)
 	if ctx.Err() != nil {
 		return
 	}
-	complete := err == nil || errors.Is(err, fs.ErrNotExist)
+	if errors.Is(err, fs.ErrNotExist) || err == nil {
+		err = itemsErr
+	}
+	complete := err == nil
 	if !complete {
 		s.Logger.Warn("the files of large bodies cannot be listed", "err", err)
 	}
 	for step := range slices.Chunk(found, stepFiles) {
-		s.mu.Lock()
-		for _, f := range step {
-			if s.byID[slot{id: f.id}.name()] == nil {
-				s.indexLocked(f.id, f.size, time.Unix(0, f.used))
-			}
-		}
-		s.mu.Unlock()
+		s.indexFiles(step)
 	}
 	if len(found) > 0 { // a crash, or a purge just before the stop, leaves files without entries
 		s.Doubt()
 	}
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.loaded = complete
+	items := s.listed
+	s.listed, s.loaded = nil, complete
+	s.mu.Unlock()
+	s.segments.DropUnlisted(items)
+}
+
+// indexFiles adds files to the index. It deletes those whose bodies are items, which a rollback or a crash in [Store.moveToFile] leaves.
+func (s *Store) indexFiles(files []listed) {
+	s.reclaiming.Lock()
+	defer s.reclaiming.Unlock()
+	var doubles []string
+	s.mu.Lock()
+	for _, f := range files {
+		if id := (slot{id: f.id}).name(); !s.itemLocked(id).IsZero() {
+			doubles = append(doubles, id)
+		} else if s.byID[id] == nil {
+			s.indexLocked(f.id, f.size, time.Unix(0, f.used))
+		}
+	}
+	s.mu.Unlock()
+	for _, id := range doubles {
+		s.unlink(id)
+	}
 }
 
 type listed struct {
@@ -77,6 +97,7 @@ func listFiles(ctx context.Context, path string) (found []listed, err error) {
 func (s *Store) Sweep(needed func(key registry.Key, id string) bool) (more bool) {
 	pacer := s.loops.Pace()
 	defer pacer.End()
+	defer s.reclaim()
 	for range stepFiles {
 		pacer.Step()
 		if !s.sweepNext(needed) {
@@ -107,7 +128,7 @@ func (s *Store) sweepNext(needed func(key registry.Key, id string) bool) (more b
 }
 
 func (s *Store) sweepFile(at int32, file slot, needed func(key registry.Key, id string) bool) {
-	if s.isNeedless(file.name(), needed) {
+	if !file.held && s.isNeedless(file.name(), file.item, needed) {
 		s.removeUnlessHeldSince(at, file.holds)
 	}
 }
@@ -145,14 +166,14 @@ func (s *Store) searchLocked() bool {
 }
 
 // isNeedless leaves a closed file closed, or a sweep would displace the open ones.
-func (s *Store) isNeedless(id string, needed func(key registry.Key, id string) bool) bool {
+func (s *Store) isNeedless(id string, item segment.Item, needed func(key registry.Key, id string) bool) bool {
 	s.mu.Lock()
 	b := s.byID[id]
 	s.mu.Unlock()
 	if b == nil {
 		var err error
-		if b, err = s.openFile(id); err != nil {
-			s.dropUnreadable(id, err)
+		if b, err = s.openFile(id, item, false); err != nil {
+			s.dropUnreadable(id, item, err)
 			return false
 		}
 		_ = b.file.Close() // it was only read
@@ -168,7 +189,5 @@ func (s *Store) removeUnlessHeldSince(at int32, holds uint16) {
 		b = s.takeOutLocked(at)
 	}
 	s.mu.Unlock()
-	if b != nil {
-		s.delete(b)
-	}
+	s.delete(b)
 }

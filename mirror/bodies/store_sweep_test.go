@@ -29,7 +29,7 @@ func TestManyFilesTakeLittleMemoryAndAreSweptInSteps(t *testing.T) {
 	s := open(t, o)
 	bytes, objects := liveHeap()
 	s.Load(t.Context())
-	if b, n := liveHeap(); b-bytes > 100*files || n-objects > files/10 || s.Stats().Files != files {
+	if b, n := liveHeap(); b-bytes > 130*files || n-objects > files/10 || s.Stats().Files != files {
 		t.Errorf("%d bytes in %d objects for %+v", b-bytes, n-objects, s.Stats())
 	}
 	all := 0

@@ -1,13 +1,14 @@
 package bodies
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/edgecache/edgecache/mirror/bodies/pagecache"
 )
 
 // spareDescriptors returns how many descriptors idle files may take. Clients need the others.
@@ -24,7 +25,7 @@ func changeTime(info fs.FileInfo) int64 { return info.Sys().(*syscall.Stat_t).Ct
 // prepare returns nil if the cached pages of a file can be read without any I/O. For that, a read must not
 // change the access time, and the file system must not have to ask a server. Those that do reject RWF_NOWAIT.
 func prepare(file *os.File) error {
-	return control(file, func(fd int) error {
+	return pagecache.Control(file, func(fd int) error {
 		if _, err := unix.FcntlInt(uintptr(fd), unix.F_SETFL, unix.O_NOATIME); err != nil {
 			return fmt.Errorf("O_NOATIME is refused: %w", err)
 		}
@@ -41,14 +42,4 @@ func prepare(file *os.File) error {
 func isOfContainer(fd int) bool {
 	var s unix.Statfs_t
 	return unix.Fstatfs(fd, &s) == nil && (s.Type == unix.TMPFS_MAGIC || s.Type == unix.OVERLAYFS_SUPER_MAGIC)
-}
-
-// control does not call f if the file is closed.
-func control(file *os.File, f func(fd int) error) error {
-	raw, err := file.SyscallConn()
-	if err != nil {
-		return err
-	}
-	closed := raw.Control(func(fd uintptr) { err = f(int(fd)) })
-	return errors.Join(closed, err)
 }

@@ -1,0 +1,20 @@
+//go:build !linux
+
+package pagecache
+
+import (
+	"errors"
+	"os"
+)
+
+// Has cannot tell here.
+func Has(*os.File, int64, int64) (bool, error) { return false, errors.ErrUnsupported }
+
+// NoReadahead does nothing here.
+func NoReadahead(*os.File) {}
+
+// Fetch does nothing here.
+func Fetch(*os.File, int64, int64) {}
+
+// ReadOnce does nothing here.
+func ReadOnce(*os.File, int64, int64) (restore func()) { return func() {} }

@@ -1,0 +1,14 @@
+//go:build !linux
+
+package segment
+
+import (
+	"errors"
+	"os"
+)
+
+func writeAt(*os.File, int64, []byte, []byte) error { return errors.ErrUnsupported }
+
+func hasData(*os.File, int64, int64) bool { return true }
+
+func punch(*os.File, extent) error { return errors.ErrUnsupported }
