@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache/internal/placement"
+	"github.com/edgecache/edgecache/internal/base/lowprio"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
@@ -168,7 +169,10 @@ func (d *disk) writeBatch(b *batch) error {
 	b.put = slices.DeleteFunc(b.put, d.replicator.staysInMemory)
 	var replaced, added []string // files
 	toPut := b.put
+	pacer := new(lowprio.Loops).Pace() // on one processor, hits would wait for the whole batch
+	defer pacer.End()
 	for _, w := range b.writes {
+		pacer.Step()
 		if w.entry == nil {
 			replaced = appendOther(replaced, d.storedFile(w.key), "")
 			continue
