@@ -42,11 +42,15 @@ func appendAccept(name []byte, lines []string) []byte {
 }
 
 func appendRanges(name []byte, lines []string) []byte {
-	members := make([]string, 0, usualRanges)
+	return appendPair(name, "Accept", appendSet(make([]string, 0, usualRanges), lines))
+}
+
+// appendSet appends the members of lines to an empty slice, in the order of [sortRanges].
+func appendSet(members, lines []string) []string {
 	for _, line := range lines {
 		members = appendMembers(members, line)
 	}
-	return appendPair(name, "Accept", sortRanges(members))
+	return sortRanges(members)
 }
 
 func appendMembers(dst []string, line string) []string {
@@ -91,8 +95,8 @@ func TypeOf(rec *registry.Record) string {
 
 // SameAccept reports whether the lines of two headers Accept have the same members.
 func SameAccept(a, b []string) bool {
-	set := func(lines []string) []string { return sortRanges(slices.Collect(headers.Members(lines...))) }
-	return slices.Equal(set(a), set(b))
+	var ours, theirs [usualRanges]string
+	return slices.Equal(a, b) || slices.Equal(appendSet(ours[:0], a), appendSet(theirs[:0], b))
 }
 
 // A mediaRange is a member of Accept, or a Content-Type.

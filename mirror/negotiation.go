@@ -24,12 +24,16 @@ type Negotiation struct {
 	ticket *Ticket   // nil: nothing is known of the request but its name, so no other name fits
 	naming *Options  // those of the ticket
 	hides  bool      // the name has a digest of headers or of a credential
+	named  Fields    // only then: those of the ticket that have a part in it
 
 	anyAgent  bool   // see [Negotiation.TakesOtherAgents]
 	strangers string // the name of the stranger's copy if that may answer too, or ""
 
 	anySelection, anyMethod bool // see [Negotiation.FitOfSibling]
 }
+
+// usualNaming is room for the headers that have a part in a name.
+const usualNaming = 6
 
 // A shown is what a [Spelling] says.
 type shown struct {
@@ -81,7 +85,9 @@ func Negotiate(ctx context.Context, name string, o *Options) *Negotiation {
 		return n
 	}
 	n.naming = n.ticket.options
-	n.hides = IsPrivate(name) || n.naming.First(RoleHashed, n.ticket.fields) != ""
+	if n.hides = IsPrivate(name) || n.naming.First(RoleHashed, n.ticket.fields) != ""; n.hides {
+		n.named = n.naming.AppendNaming(make(Fields, 0, usualNaming), n.ticket.fields)
+	}
 	n.anyAgent = n.naming.ContentOfName(name) == ContentIndex
 	if rest, ns := CutNamespace(n.ticket.Target); ns != "" && rest+"#" == "/"+n.shown.url {
 		n.urls = append(n.urls, n.ticket.Target[1:]+"#")
@@ -148,7 +154,7 @@ func (n *Negotiation) complete(o *Options, name []byte) string {
 	if !n.hides {
 		return string(name)
 	}
-	fields := slices.Clone(n.ticket.fields) // a fetch may read them while they are sorted
+	fields := append(make(Fields, 0, usualNaming), n.named...) // the digest sorts them, and several goroutines may search
 	switch {
 	case !IsPrivate(n.name):
 		return string(o.AppendDigest(name, fields))
