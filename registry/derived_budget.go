@@ -83,17 +83,8 @@ func (b *Budget) releaseLocked(r *Record) {
 
 // keep is [Record.Derive] for a record of the budget.
 func (b *Budget) keep(r *Record, d *derived) any {
-	s := scale{of: r}
-	size := allocated(int(unsafe.Sizeof(*d)))
-	if sized, ok := d.value.(Sized); ok {
-		size += sized.DerivedSize()
-	} else {
-		size += s.weigh(d.value)
-	}
 	d.budget, d.of = b, r
-	for _, g := range s.growths {
-		g.of = d
-	}
+	size, records := d.weigh()
 	defer b.changed()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -108,7 +99,7 @@ func (b *Budget) keep(r *Record, d *derived) any {
 			b.dropLocked(other)
 		}
 	}
-	for _, inner := range s.records {
+	for _, inner := range records {
 		if b.adopt(inner) {
 			inner.holders++
 			d.records = append(d.records, inner)
@@ -119,6 +110,20 @@ func (b *Budget) keep(r *Record, d *derived) any {
 	b.linkLocked(d)
 	r.derived.Store(d.setWith(b, r.derived.Load().values))
 	return d.value
+}
+
+// weigh returns the bytes to charge for d, and the records in its value. It connects each [Growth] there.
+func (d *derived) weigh() (size int, records []*Record) {
+	size = allocated(int(unsafe.Sizeof(*d)))
+	if sized, ok := d.value.(Sized); ok {
+		return size + sized.DerivedSize(), nil
+	}
+	s := scale{of: d.of}
+	size += s.weigh(d.value)
+	for _, g := range s.growths {
+		g.of = d
+	}
+	return size, s.records
 }
 
 // Trim drops values until they take no more than limit bytes. It takes no lock if

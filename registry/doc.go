@@ -60,6 +60,7 @@
 //	document*.go, metadata.go, weighting.go      its documents, metadata and weights
 //	key.go, key_any.go, glob*.go                 names and their length limit; patterns
 //	source.go, changes.go, write.go, feed.go     what an adapter or a feed implements
+//	call.go, pace.go, spare.go                   what a source may ask of its context, or tell it
 //	error.go, data_error.go                      the errors of a source
 //	answer.go, query.go, filter.go, reads.go     the engine, queries, filters, a token's rules
 //	invalidation.go, generation.go, position.go  selectors and modes; what they cover
