@@ -266,6 +266,8 @@ type sourceMode interface {
 	// store returns what the callers of the flight get. It calls fills.storeReply, now or later.
 	store(ctx context.Context, f *flight, h holding, r reply, asOf registry.Position) outcome
 
+	// askBeyondOwner fetches for a member that owns the key, or has no answer from the owner.
+	askBeyondOwner(ctx context.Context, f *flight, h holding) (reply, registry.Position)
 	// callAdapter makes one call of a member to the source.
 	callAdapter(ctx context.Context, f *flight, have *registry.Record) (*registry.Record, error)
 	// noteResult keeps the result of such a call for operators, and returns reply.firsthand for it.

@@ -50,9 +50,6 @@ func (fs *fills) changedBy(f *flight) time.Duration {
 	return f.started
 }
 
-// An askFunc is fills.askSource, or what a mode has in its place.
-type askFunc func(ctx context.Context, f *flight, have *registry.Record) (reply, registry.Position)
-
 // askOwnerOrSource asks the owner of the flight's key, and the registry if the
 // owner gives no copy. The download of a batch comes before both. copied says
 // that the reply is the owner's.
@@ -60,13 +57,13 @@ type askFunc func(ctx context.Context, f *flight, have *registry.Record) (reply,
 // An owner may hang, so the registry is also asked when half of the callers'
 // time is over. The owner's answer still counts if it comes first, because it
 // may be the registry that is slow.
-func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding, askSource askFunc) (r reply, asOf registry.Position, copied bool) {
+func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding) (r reply, asOf registry.Position, copied bool) {
 	if downloaded, ok := fs.askDownload(ctx, f, h.have); ok {
 		r, asOf = fs.renewIfOld(ctx, f, h.have, downloaded)
 		return r, asOf, false
 	}
 	if f.direct {
-		r, asOf = askSource(ctx, f, h.have)
+		r, asOf = f.up.mode.askBeyondOwner(ctx, f, h)
 		return r, asOf, false
 	}
 	purged := h.invalidated == registry.ModeHard // a write may show that the registry is back
@@ -85,7 +82,7 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding, ask
 	done := make(chan struct{})
 	hedge := time.AfterFunc((time.Duration(f.until.Load())-fs.now())/2, func() {
 		defer close(done)
-		own, ownAsOf = askSource(ofSource, f, h.have)
+		own, ownAsOf = f.up.mode.askBeyondOwner(ofSource, f, h)
 		if own.err == nil {
 			leaveOwner()
 		}
@@ -100,7 +97,7 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding, ask
 	case !copied && r.err != nil && errors.Is(r.err, errFailsOwner): // a second call would only add to the origin's trouble
 		return r, f.asOf, false
 	case !copied:
-		own, ownAsOf = askSource(ctx, f, h.have) // if ctx has just ended ofOwner, it may not have ended ofSource yet
+		own, ownAsOf = f.up.mode.askBeyondOwner(ctx, f, h) // if ctx has just ended ofOwner, it may not have ended ofSource yet
 	}
 	if copied {
 		return r, asOf, true

@@ -205,6 +205,13 @@ func (m *mirrorMode) fetch(ctx context.Context, f *flight, h holding) (r reply, 
 	return r, asOf
 }
 
+func (m *mirrorMode) askBeyondOwner(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
+	if r, asOf, ok := m.replicator.ask(ctx, f, h); ok {
+		return r, asOf
+	}
+	return m.askSource(ctx, f, h.have)
+}
+
 func (m *mirrorMode) callAdapter(ctx context.Context, f *flight, have *registry.Record) (*registry.Record, error) {
 	rec, err := f.up.Source.Lookup(bodies.With(ctx, m.bodies), f.up.upstreamName(f.key.Name), have)
 	if failed, ok := errors.AsType[*registry.UpstreamError](err); ok && failed.Status != 0 && !failed.Harmless {
@@ -335,12 +342,7 @@ func (via memberRoute) fetch(ctx context.Context, f *flight, h holding) (reply, 
 		return via.replyToCommand(f, task), f.asOf
 	}
 	ctx = via.sinceInvalidation(ctx, f, h)
-	r, asOf, _ := via.askOwnerOrSource(ctx, f, h, func(ctx context.Context, f *flight, have *registry.Record) (reply, registry.Position) {
-		if r, asOf, ok := via.replicator.ask(ctx, f, h); ok {
-			return r, asOf
-		}
-		return via.askSource(ctx, f, have)
-	})
+	r, asOf, _ := via.askOwnerOrSource(ctx, f, h)
 	if r.err != nil && errors.Is(r.err, errOwnerLacks) && f.insists { // the owner hands on no response that is for one client
 		r, asOf = via.askSource(ctx, f, h.have)
 	}

@@ -150,7 +150,7 @@ func (m *recordMode) fetch(ctx context.Context, f *flight, h holding) (reply, re
 // ask tries the owner or the registry, then the next owner, and then any peer.
 func (m *recordMode) ask(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
 	ctx = m.sinceInvalidation(ctx, f, h)
-	r, asOf, copied := m.askOwnerOrSource(ctx, f, h, m.askSource)
+	r, asOf, copied := m.askOwnerOrSource(ctx, f, h)
 	if r.err != nil && r.err.Err == errLeftToOwner {
 		return r, asOf
 	}
@@ -187,6 +187,10 @@ func (m *recordMode) failOver(ctx context.Context, f *flight, h holding) (r repl
 	// What is held must not be served, so a stale copy is better than an error.
 	r, asOf, ok = m.peers.askAny(ctx, f)
 	return r, asOf, ok && m.mayUsePeerCopy(f.up, f.key, &r, asOf)
+}
+
+func (m *recordMode) askBeyondOwner(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
+	return m.askSource(ctx, f, h.have)
 }
 
 func (*recordMode) callAdapter(ctx context.Context, f *flight, have *registry.Record) (*registry.Record, error) {
