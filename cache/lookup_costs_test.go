@@ -45,7 +45,7 @@ func TestEachPathOfALookupKeepsToItsCosts(t *testing.T) {
 			allocs         float64
 			reads, fetches int
 		}{
-			{"miss", evict, 66, 1, 1},
+			{"miss", evict, 46, 1, 1},
 			{"hit", release, 0, 0, 0},
 			{"disk hit", evict, 30, 1, 0},
 			{"kept hit", evict, 16, 0, 0},
