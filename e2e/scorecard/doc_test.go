@@ -4,7 +4,7 @@
 //
 // A row plays one kind of user against one program, and returns a score. Only the files
 // mirror_* know about single mirrors, only the files cluster_* about clusters of them, and only
-// the files registry_* about registries.
+// the files registry_* about registries. writes_test.go counts what a full store writes.
 //
 // The files million_* measure what many entries cost a node and a cluster. `make million` runs them.
 package scorecard_test

@@ -82,19 +82,21 @@ func TestScorecard(t *testing.T) {
 	registries := table{head: registryHead, cells: registryCells, rows: chosenRows(t, registryRows())}
 	mirrors := table{head: mirrorHead, cells: mirrorCells, rows: chosenRows(t, mirrorRows())}
 	clusters := table{rows: chosenRows(t, clusterRows())}
+	writes := table{head: writesHead, cells: writesCells, rows: chosenRows(t, writesRows())}
 	tables := slices.DeleteFunc([]*table{&registries, &mirrors}, func(tab *table) bool { return len(tab.rows) == 0 })
-	if len(tables) == 0 && len(clusters.rows) == 0 {
+	if len(tables)+len(clusters.rows)+len(writes.rows) == 0 {
 		t.Fatalf("no row matches %q; docs/reference/scorecard.md has their names", *only)
 	}
 	mirrors.programs = chosenPrograms(t)
 	registries.programs = slices.DeleteFunc(slices.Clone(mirrors.programs), func(p program) bool { return p.name == nginx })
-	clusters.programs = registries.programs
+	clusters.programs, writes.programs = registries.programs, registries.programs
 
 	code := suite.ReadCode(t, os.DirFS("."))
 	digest := func(roots []string, files ...string) string {
 		return suite.Digest(code.Digest(t, append(roots, "table")...), suite.DigestFiles(t, append(files, "internal/testkit/relay")...))
 	}
 	clusters.digest = digest([]string{"clusterRows"})
+	writes.digest = digest([]string{"writesRows", "writesCells"})
 	mirrors.digest = digest([]string{"mirrorRows", "mirrorCells"}, "internal/testkit/nginx")
 	registries.digest = ageing.String() + digest([]string{"registryRows", "registryCells"},
 		"registry/kubernetes/kubernetestest", "registry/nacos/nacostest", "scripts/install/consul", "scripts/install/etcd", "scripts/install/redis")
@@ -111,12 +113,16 @@ func TestScorecard(t *testing.T) {
 	speeds.rows = slices.DeleteFunc(slices.Clone(clusters.rows), func(r row) bool { return !measuresSpeed(r.name) })
 	all.playTables(t, *atOnce/4, &counts)
 	all.playTables(t, 1, &speeds)
+	all.playTables(t, 1, &writes) // they would keep the disk from the other rows
 	summary := suite.Repeat(t, suite.RepeatTime, all.tried)
 	if !*quick && *ageing == defaultAgeing {
 		all.store.Save(t, isWholeRun() && registries.programs[1].version != "")
 	}
 	for _, tab := range tables {
 		publish(t, all.format(*tab), release)
+	}
+	if len(writes.rows) > 0 {
+		publish(t, all.format(writes), release)
 	}
 	if len(clusters.rows) > 0 {
 		publish(t, all.formatClusters(clusters.programs), release)
@@ -178,7 +184,7 @@ func chosenRows(t testing.TB, all []row) []row {
 	forCI := *quick && *only == ""
 	rows := slices.DeleteFunc(slices.Clone(all), func(r row) bool { return forCI && !r.quick || !names.MatchString(r.name) })
 	if partial := len(rows) > 0 && len(rows) < len(all); *writePage && (partial || *quick) {
-		t.Fatal("-page needs whole tables: leave out -quick, and -rows unless it is -rows=names or -rows=cluster")
+		t.Fatal("-page needs whole tables: leave out -quick, and -rows unless it is -rows=names, -rows=cluster or -rows=256")
 	}
 	return rows
 }
