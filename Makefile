@@ -122,6 +122,8 @@ compare: build ## measure edgecache against its peers; ARGS="-only hit/redis -ro
 
 peers: ## install the peers that compare measures against (Debian packages, as root)
 	scripts/install/peers
+	scripts/install/trafficserver
+	scripts/install/haproxy
 	scripts/install/consul
 
 wasm: ## build the WebAssembly modules that are committed, each with the tool that is there
