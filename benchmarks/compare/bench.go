@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -22,6 +23,8 @@ type bench struct {
 	cores  cores
 	shared map[string]any
 	stops  []func() error // run in reverse by close
+
+	site *site // of the last figure; nil: that had none
 
 	twoCores bool     // see contest
 	launcher []string // a command that starts nodes, see surroundings; nil: they start by themselves
@@ -54,7 +57,7 @@ func newBench(o options) (*bench, error) {
 	if b.cores.server == b.cores.load {
 		b.progress("only one core may be used: servers and load share it, and the figures say little")
 	}
-	if err := pin(b.cores.load); err != nil {
+	if err := pin(os.Getpid(), b.cores.load); err != nil {
 		return nil, err
 	}
 	return b, b.makeDir("")
@@ -80,7 +83,7 @@ func (b *bench) makeDir(parent string) (err error) {
 
 // close ends everything that was started and removes the directory.
 func (b *bench) close() error {
-	var errs []error
+	errs := []error{b.closeSite()}
 	for _, stop := range slices.Backward(b.stops) {
 		errs = append(errs, stop())
 	}
@@ -244,4 +247,10 @@ func (b *bench) write(name, text string) (string, error) {
 // writeNew is write for a file that is in use beside others of its kind.
 func (b *bench) writeNew(kind, text string) (string, error) {
 	return b.write(kind+"-"+rand.Text(), text)
+}
+
+// writeShared is writeNew for a text that several sides read. It is written only once.
+func (b *bench) writeShared(kind, text string) (string, error) {
+	name := fmt.Sprintf("%s-%x", kind, sha256.Sum256([]byte(text)))
+	return once(b, name, func() (string, error) { return b.write(name, text) })
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net/http"
 	"slices"
 	"time"
 )
@@ -28,7 +29,10 @@ type contest struct {
 
 	twoCores bool // the servers may also use the load's core
 
-	age time.Duration // for how long lasting servers are loaded before the first round, in turns; 0: for a round
+	// running returns lasting servers that are warm, in place of ours and peers. It may be nil.
+	running func(context.Context, *bench) ([]*entrant, error)
+
+	ranked bool // the result names each peer with its time
 
 	shortest, longest time.Duration // bound -duration; 0: nothing does
 
@@ -54,7 +58,10 @@ type entrant struct {
 	load       func(round int) (generator, error)
 	otherLoads []func(round int) (generator, error) // of further kinds of clients, which share the turns with load
 	node       *node                                // nil: the server is not a node
-	front      front                                // only of a workload
+	front      front                                // only of a workload or a site
+	client     *http.Client                         // only of a site
+	members    []*node                              // the further ones, if node is in a cluster
+	helpers    int                                  // the processes that count beyond one for each core
 	beside     bool                                 // it is the build of -beside, which comes last and is no peer
 
 	// watch is called before a round. It may be nil.
@@ -82,6 +89,11 @@ func (c contest) measure(ctx context.Context, b *bench) (r result, err error) {
 	var entrants []*entrant
 	field := &bench{}
 	defer func() { err = errors.Join(err, field.close()) }()
+	if c.running != nil {
+		if entrants, err = c.running(ctx, b); err != nil {
+			return r, err
+		}
+	}
 	for round := 1; round <= 2*b.cpuRounds; round++ {
 		if entrants == nil || !c.lasting {
 			if err := field.close(); err != nil {
@@ -104,6 +116,9 @@ func (c contest) measure(ctx context.Context, b *bench) (r result, err error) {
 	if c.memory {
 		r.noteMemory(entrants[:len(r.sides)])
 	}
+	if c.ranked {
+		r.rankPeers()
+	}
 	err = r.judge()
 	b.progress("  %s", r.costs())
 	return r, err
@@ -111,6 +126,20 @@ func (c contest) measure(ctx context.Context, b *bench) (r result, err error) {
 
 // start runs all sides, and warms them up.
 func (c contest) start(ctx context.Context, field *bench) ([]*entrant, error) {
+	entrants, err := c.startSides(ctx, field)
+	if err != nil {
+		return nil, err
+	}
+	warmUp := field.duration / 4
+	if c.lasting {
+		warmUp = field.duration
+	}
+	_, err = field.takeTurns(ctx, entrants, 0, warmUp)
+	return entrants, err
+}
+
+// startSides leaves out the peers that are not installed, and fails if none is.
+func (c contest) startSides(ctx context.Context, field *bench) ([]*entrant, error) {
 	starters := append([]starter{c.ours, c.ours}, c.peers...)
 	if field.against != "" {
 		starters = append(starters[:firstPeer], otherBuild(c.ours, field.against))
@@ -133,6 +162,7 @@ func (c contest) start(ctx context.Context, field *bench) ([]*entrant, error) {
 		own.twoCores = c.twoCores
 		e, err := start(ctx, own)
 		if i >= firstPeer && errors.Is(err, errMissing) {
+			field.progress("  left out: %v", err)
 			absent = err
 			continue
 		} else if err != nil {
@@ -145,13 +175,10 @@ func (c contest) start(ctx context.Context, field *bench) ([]*entrant, error) {
 		return nil, absent
 	}
 	entrants[controlSide].name = "control"
-	warmUp := field.duration / 4
-	if c.lasting {
-		warmUp = max(field.duration, c.age/time.Duration(len(entrants)))
-	}
-	_, err := field.takeTurns(ctx, entrants, 0, warmUp)
-	return entrants, err
+	return entrants, nil
 }
+
+const otherBuildName = "the other build"
 
 // otherBuild starts our side with another program.
 func otherBuild(ours starter, program string) starter {
@@ -161,7 +188,7 @@ func otherBuild(ours starter, program string) starter {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", program, err)
 		}
-		e.name = "the other build"
+		e.name = otherBuildName
 		return e, nil
 	}
 }
@@ -196,7 +223,7 @@ func (c contest) playRound(ctx context.Context, b *bench, entrants []*entrant, r
 		} else {
 			r.sides[i].samples = append(r.sides[i].samples, s)
 		}
-		b.progress("  %d/%d %-26s %8s µs  %7.0f/s  server core %3.0f%%  %s", round, b.cpuRounds, e.name, number(s.cpu), s.rate, 100*s.server, note)
+		b.progress("  %d/%d %-30s %8s µs  %7.0f/s  server core %3.0f%%  %s", round, b.cpuRounds, e.name, number(s.cpu), s.rate, 100*s.server, note)
 	}
 	r.note = entrants[ourSide].note
 	return nil
@@ -268,6 +295,9 @@ func (r *result) judge() error {
 	}
 	r.summarise(ratios)
 	r.value = peer.cost() / r.ourCost()
+	if r.otherBuild.samples != nil {
+		r.factor = r.otherBuild.cost() / r.ourCost()
+	}
 	if apart := r.controlApart(); apart > r.allowedApart() {
 		return fmt.Errorf("%w: two copies of edgecache differ by %.1f %%, and at most %.0f %% are allowed; let nothing else run, or raise -duration",
 			errNoisy, 100*apart, 100*r.allowedApart())
@@ -275,14 +305,31 @@ func (r *result) judge() error {
 	return nil
 }
 
-// noteMemory sets the peak resident memory of the node beside that of the fastest peer. Of several
-// processes the largest counts, because they share most of their pages.
-func (r *result) noteMemory(entrants []*entrant) {
+func (r *result) rankPeers() {
+	var marks []mark
+	for _, s := range r.sides[firstPeer:] {
+		marks = append(marks, mark{s.name, s.cost()})
+	}
+	r.peers = ranking(marks, "µs")
+}
+
+// peakMemory returns each server's peak resident MiB. Of several processes the largest counts,
+// because they share most of their pages.
+func peakMemory(entrants []*entrant) []float64 {
+	peaks := make([]float64, len(entrants))
 	for i, processes := range readClocks(entrants) {
 		for pid := range processes {
 			peak, _ := mebibytesOf(pid, "VmHWM") // a process that has ended takes nothing
-			r.sides[i].memory = max(r.sides[i].memory, peak)
+			peaks[i] = max(peaks[i], peak)
 		}
+	}
+	return peaks
+}
+
+// noteMemory sets the peak resident memory of the node beside that of the fastest peer.
+func (r *result) noteMemory(entrants []*entrant) {
+	for i, peak := range peakMemory(entrants) {
+		r.sides[i].memory = peak
 	}
 	r.beside = fmt.Sprintf("%.0f against %.0f MiB", (r.sides[ourSide].memory+r.sides[controlSide].memory)/2, r.fastestPeer().memory)
 }
@@ -294,6 +341,9 @@ func (r *result) costs() string {
 		number(r.ourCost()), peer.name, number(peer.cost()), number(r.ourCost()/peer.cost()), 100*r.controlApart())
 	if r.beside != "" {
 		text += "; " + r.beside
+	}
+	if r.peers != "" {
+		text += "; " + r.peers
 	}
 	return text
 }

@@ -32,6 +32,12 @@ func (f figure) byCPU() bool {
 	return ok
 }
 
+// comparesBuilds reports whether another build can take part.
+func (f figure) comparesBuilds() bool {
+	_, ok := f.method.(ofSite)
+	return ok || f.byCPU()
+}
+
 // A result is a figure's value, the spread of its rounds, and the samples
 // behind them.
 type result struct {
@@ -39,7 +45,9 @@ type result struct {
 	quartile [2]float64 // of the rounds; both equal value if there was one round
 	sides    []side
 	note     string
-	beside   string // our number against the peer's, if sides does not have them
+	beside   string  // our number against the peer's, if sides does not have them
+	peers    string  // see ranking; "": the figure does not list its peers
+	factor   float64 // the other build's number over ours; 0: there is none
 
 	otherBuild side    // that of -beside; it has samples only in a contest
 	tolerance  float64 // see contest
@@ -75,8 +83,8 @@ func (o *outcome) line() string {
 		return fmt.Sprintf("SKIP %s %s", o.name, oneLine(o.err))
 	}
 	line := fmt.Sprintf("RATIO %s %s", o.name, number(o.value))
-	if o.otherBuild.samples != nil {
-		line += fmt.Sprintf("\nFACTOR %s %s", o.name, number(o.otherBuild.cost()/o.ourCost()))
+	if o.factor > 0 {
+		line += fmt.Sprintf("\nFACTOR %s %s", o.name, number(o.factor))
 	}
 	return line
 }

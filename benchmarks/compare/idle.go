@@ -51,7 +51,7 @@ func (b *bench) idleRound(ctx context.Context, start starter) (kilobytes float64
 	var clients []silent
 	defer func() { closeSilent(clients) }()
 	for len(clients) < crowd && ctx.Err() == nil {
-		some, err := e.front.askOnce(connections)
+		some, err := e.front.askOnce(connections, 0)
 		if clients = append(clients, some...); err != nil {
 			return 0, fmt.Errorf("%s: %w", e.name, err)
 		}
@@ -64,13 +64,13 @@ func (b *bench) idleRound(ctx context.Context, start starter) (kilobytes float64
 	return grown / float64(len(clients)) / 1000, ctx.Err()
 }
 
-// askOnce opens connections, and reads the answer for the first name on each.
+// askOnce opens connections, and reads the answer for a name on each.
 // The caller closes them, also after an error.
-func (f front) askOnce(count int) ([]silent, error) {
+func (f front) askOnce(count, name int) ([]silent, error) {
 	clients, err := dialSilent(f.address(), count)
 	for _, c := range clients {
 		if err == nil {
-			err = c.send(string(f.appendRequest(nil, 0)))
+			err = c.send(string(f.appendRequest(nil, name)))
 		}
 	}
 	buffer, patience := make([]byte, answerBuffer), syscall.NsecToTimeval(int64(startLimit))

@@ -43,11 +43,11 @@ func pickCores() (cores, error) {
 	return cores{may[0], may[1]}, nil
 }
 
-// pin keeps this process, all its threads, on one core.
-func pin(cpu int) error {
+// pin keeps a process, all its threads, on one core.
+func pin(pid, cpu int) error {
 	var set unix.CPUSet
 	set.Set(cpu)
-	threads, err := filepath.Glob("/proc/self/task/*")
+	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
 	if err != nil {
 		return err
 	}

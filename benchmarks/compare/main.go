@@ -2,7 +2,7 @@
 // what it does, on this machine, and prints one line per figure:
 //
 //	RATIO name value    the figure; figure_list.go says what each compares
-//	FACTOR name value   follows with -beside: that build's CPU time over ours
+//	FACTOR name value   follows with -beside: that build's number over ours
 //	SKIP name why       a peer is missing
 //	FAIL name why       it could not be measured; the exit code is then 1
 //
@@ -68,9 +68,9 @@ func main() {
 
 func parseOptions(flags *flag.FlagSet, args []string) (o options, err error) {
 	flags.StringVar(&o.only, "only", "", "figures to measure, by name or pattern (hit/*), with commas")
-	flags.BoolVar(&o.page, "page", false, fmt.Sprintf("measure the figures of %s, or those of -only, by default in %d rounds of %s with %d entries, and write their rows and the chart", pagePath, pageRounds, pageDuration, pageEntries))
-	flags.StringVar(&o.against, "against", "", "another build of edgecache, which takes the place of the peers in the figures of CPU time")
-	flags.StringVar(&o.beside, "beside", "", "another build of edgecache, which runs beside the peers in the figures of CPU time")
+	flags.BoolVar(&o.page, "page", false, fmt.Sprintf("measure the figures of %s, or those of -only, by default in %d rounds of %s with %d entries, and write their rows, the chart and the table of the README", pagePath, pageRounds, pageDuration, pageEntries))
+	flags.StringVar(&o.against, "against", "", "another build of edgecache, which takes the place of the peers in the figures of CPU time and of a site")
+	flags.StringVar(&o.beside, "beside", "", "another build of edgecache, which runs beside the peers in the figures of CPU time and of a site")
 	flags.IntVar(&o.rounds, "rounds", fullRounds, "rounds of a figure that is not of CPU time")
 	flags.IntVar(&o.cpuRounds, "cpu-rounds", 3, "rounds of a figure of CPU time; up to as many follow while its control disagrees")
 	flags.DurationVar(&o.duration, "duration", 3*time.Second, "of each side of a round")
@@ -129,7 +129,7 @@ func run(ctx context.Context, o options) (err error) {
 	var p *page
 	switch {
 	case o.against != "":
-		all = slices.DeleteFunc(all, func(f figure) bool { return !f.byCPU() })
+		all = slices.DeleteFunc(all, func(f figure) bool { return !f.comparesBuilds() })
 	case o.page:
 		if p, err = openPage(pagePath, o.entries); err != nil {
 			return err
@@ -158,7 +158,8 @@ func run(ctx context.Context, o options) (err error) {
 		return err
 	}
 	if o.page {
-		return p.write(describeRun(b), outcomes)
+		err := p.write(describeRun(b), outcomes)
+		return errors.Join(err, p.writeReadme(readmePath))
 	}
 	if o.only == "" && o.against == "" && o.rounds >= fullRounds && o.entries >= fullEntries {
 		path, err := writeReport(b, outcomes)
@@ -177,6 +178,11 @@ func run(ctx context.Context, o options) (err error) {
 func (b *bench) measure(ctx context.Context, chosen []figure) ([]outcome, error) {
 	var outcomes []outcome
 	for _, f := range chosen {
+		if !strings.HasPrefix(f.name, siteFolder) {
+			if err := b.closeSite(); err != nil {
+				return nil, err
+			}
+		}
 		began := time.Now()
 		b.progress("%s: %s", f.name, f.what)
 		r, err := f.method.measure(ctx, b)

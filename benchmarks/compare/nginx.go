@@ -35,7 +35,7 @@ http {
 	fastcgi_temp_path %[2]s/fastcgi;
 	uwsgi_temp_path %[2]s/uwsgi;
 	scgi_temp_path %[2]s/scgi;
-	proxy_cache_path %[2]s/cache levels=1 keys_zone=edge:64m inactive=24h use_temp_path=off;
+	proxy_cache_path %[2]s/cache levels=1 keys_zone=edge:64m inactive=24h use_temp_path=off %[9]s;
 	upstream origin { server %[4]s; keepalive 128; keepalive_requests 100000000; }
 	server {
 		listen %[3]s reuseport deferred backlog=4096 %[6]s;
@@ -80,7 +80,7 @@ func (b *bench) startNginx(ctx context.Context, origin, listen, directives strin
 }
 
 // nginxBlocks are what a figure adds to nginxConfig. location must have the cache key.
-type nginxBlocks struct{ main, http, listen, location string }
+type nginxBlocks struct{ main, http, listen, location, cache string }
 
 func (b *bench) startNginxWith(ctx context.Context, origin string, add nginxBlocks) (*process, string, error) {
 	if err := b.need("nginx", "nginx-light"); err != nil {
@@ -95,7 +95,7 @@ func (b *bench) startNginxWith(ctx context.Context, origin string, add nginxBloc
 		user = "user root;" // its workers could not write to this program's directory otherwise
 	}
 	address := "127.0.0.1:" + ports[0]
-	config, err := b.write("nginx.conf", fmt.Sprintf(nginxConfig, add.main+user, b.dir, address, origin, add.http, add.listen, countCores(b.serverCores()), add.location))
+	config, err := b.write("nginx.conf", fmt.Sprintf(nginxConfig, add.main+user, b.dir, address, origin, add.http, add.listen, countCores(b.serverCores()), add.location, add.cache))
 	if err != nil {
 		return nil, "", err
 	}

@@ -18,11 +18,15 @@ import (
 // a server that stalls pays for all requests that it holds up.
 type pace struct {
 	Base, Path   string // of a front
-	Names        int    // hits ask for the names below this
-	Hits, Misses int    // a second
-	FirstNew     int    // misses ask for the names from here on
+	Headers      []string
+	FirstStored  int // hits ask for the names from here on
+	Names        int // so many are stored
+	Hits, Misses int // a second
+	FirstNew     int // misses ask for the names from here on
 	For          time.Duration
 }
+
+func (p pace) newNames() int { return int(p.For.Seconds() * float64(p.Misses)) }
 
 const pacedConnections = 256
 
@@ -67,7 +71,10 @@ type pacedClient struct {
 // send polls instead of sleeping, because waking up takes about as long as a hit.
 func (p pace) send(connections int, now func() time.Duration) (times []float64, err error) {
 	f := front{base: p.Base, path: p.Path}
-	sockets, err := f.askOnce(connections)
+	for _, line := range p.Headers {
+		f.headers += line + "\r\n"
+	}
+	sockets, err := f.askOnce(connections, p.FirstStored)
 	defer closeSilent(sockets)
 	if err != nil {
 		return nil, err
@@ -94,7 +101,7 @@ func (p pace) send(connections int, now func() time.Duration) (times []float64, 
 		case late > startLimit:
 			return nil, fmt.Errorf("the server is more than %s behind", startLimit)
 		case late >= 0 && sent < requests && len(free) > 0:
-			c, name := free[len(free)-1], rand.IntN(p.Names)
+			c, name := free[len(free)-1], p.FirstStored+rand.IntN(p.Names)
 			free, sent = free[:len(free)-1], sent+1
 			if c.due, c.hit = due, missed == sent*p.Misses/rate; !c.hit {
 				name, missed = p.FirstNew+missed, missed+1
@@ -121,7 +128,7 @@ func (p pace) send(connections int, now func() time.Duration) (times []float64, 
 	return times, nil
 }
 
-const answerBuffer = 16 << 10
+const answerBuffer = 64 << 10
 
 // An answerReader finds the ends of answers, whose heads must come in one piece.
 type answerReader struct{ left int }
@@ -141,7 +148,7 @@ func (a *answerReader) read(c silent, buffer []byte) (whole bool, err error) {
 	if a.left == 0 {
 		var head []byte
 		head, body, _ = bytes.Cut(body, []byte("\r\n\r\n"))
-		_, length, _ := bytes.Cut(head, []byte("\r\nContent-Length: "))
+		_, length, _ := bytes.Cut(bytes.ToLower(head), []byte("\r\ncontent-length: "))
 		length, _, _ = bytes.Cut(length, []byte("\r"))
 		if a.left, err = strconv.Atoi(string(length)); err != nil || !bytes.HasPrefix(head, []byte("HTTP/1.1 200")) {
 			return false, fmt.Errorf("a 200 with a length expected: %.300q", buffer[:n])

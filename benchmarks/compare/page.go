@@ -34,6 +34,9 @@ const (
 // byCPUTime begins the cell that says how a contest's row was measured.
 const byCPUTime = "CPU time"
 
+// peersBegin stands before the ranking of the peers, which ends the conditions of a row.
+const peersBegin = "; peers: "
+
 // The page is meant to have the figures of one run. Until a whole run has replaced
 // them, rows of other runs have a mark, which a note explains.
 const (
@@ -56,14 +59,9 @@ type page struct {
 // openPage is called before the run, so that a page without markers does not
 // cost its results.
 func openPage(path string, entries int) (*page, error) {
-	text, err := os.ReadFile(path)
+	before, written, after, err := readMarked(path)
 	if err != nil {
 		return nil, err
-	}
-	before, rest, _ := strings.Cut(string(text), pageBegin)
-	written, after, ok := strings.Cut(rest, pageEnd)
-	if !ok {
-		return nil, fmt.Errorf("%s: the lines %q and %q expected around the figures", path, pageBegin, pageEnd)
 	}
 	clients, err := halfOfDescriptors()
 	p := &page{path: path, before: before, after: after, sections: pageSections(entries, clients), rows: map[string]string{}}
@@ -77,6 +75,20 @@ func openPage(path string, entries int) (*page, error) {
 		}
 	}
 	return p, err
+}
+
+// readMarked returns the text of a file before, between and after the markers.
+func readMarked(path string) (before, written, after string, err error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return "", "", "", err
+	}
+	before, rest, _ := strings.Cut(string(text), pageBegin)
+	written, after, ok := strings.Cut(rest, pageEnd)
+	if !ok {
+		err = fmt.Errorf("%s: the lines %q and %q expected around the figures", path, pageBegin, pageEnd)
+	}
+	return before, written, after, err
 }
 
 var (
@@ -178,7 +190,7 @@ func (r row) line(o outcome) string {
 		if o.note != "" {
 			conditions += "; " + o.note
 		}
-		if len(o.sides) > firstPeer+1 {
+		if len(o.sides) > firstPeer+1 && o.peers == "" {
 			conditions += "; fastest: " + peer.name
 		}
 	case o.beside != "":
@@ -190,6 +202,9 @@ func (r row) line(o outcome) string {
 		conditions += limit(o.result)
 	case r.unit == ofTheRule:
 		conditions += "; " + o.note
+	}
+	if o.peers != "" {
+		conditions += peersBegin + o.peers
 	}
 	return fmt.Sprintf("| %s | %s | %s | %s| `%s` |", r.what, value, conditions, method, r.figure)
 }

@@ -158,3 +158,39 @@ func TestThePageHasDefaultsOfItsOwn(t *testing.T) {
 		t.Error("a comparison with another build may get into the page")
 	}
 }
+
+func TestTheReadmeHasTheFiguresOfTheManual(t *testing.T) {
+	p, err := openPage(filepath.Join("..", pagePath), fullEntries)
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join("..", readmePath)
+	if want, err := p.readme(path); err != nil || readFile(t, path) != want {
+		t.Errorf("%v; the README should have this table, which make compare ARGS=-page writes:\n%s", err, p.readmeTable())
+	}
+}
+
+func TestTheReadmeNamesTheBestPeerAndTheBestWithADisk(t *testing.T) {
+	p, err := newPage(t, pageBegin+pageEnd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	miss := contested(t, "site/miss", 1200, 1200, 300, 50, 200)
+	for i, name := range []string{"nginx, plain", "HAProxy" + noDisk, "nginx, sendfile"} {
+		miss.sides[firstPeer+i].name = name
+	}
+	miss.rankPeers()
+	sides := []*entrant{{}, {}, {name: "Varnish" + noDisk}}
+	tail := outcome{figure: figure{name: "site/tail"}, result: compareSides(sides, map[*entrant]float64{sides[0]: 4000, sides[2]: 2000}, "µs")}
+	if err := p.write(runSetting{"new", "2030-01-02", "a machine"}, []outcome{miss, tail}); err != nil {
+		t.Fatal(err)
+	}
+	if want := "; peers: HAProxy, no disk: 50 µs · nginx, sendfile: 200 µs |"; !strings.Contains(readFile(t, p.path), want) {
+		t.Errorf("%q is missing in %s", want, p.rows["site/miss"])
+	}
+	const want = "|\n| CPU time: a plain page's miss | 1 200 µs | HAProxy, 50 µs | nginx, 200 µs |\n" +
+		"| 99th percentile of hits beside misses | 4 000 µs | Varnish, 2 000 µs | none |\n"
+	if got := p.readmeTable(); !strings.HasSuffix(got, "---"+want) {
+		t.Errorf("got\n%swant only the rows\n%s", got, want)
+	}
+}

@@ -11,7 +11,8 @@ import (
 type profileJob struct {
 	profile, keys            string // of the mirror; further keys begin with a comma
 	nginxHTTP, nginxLocation string
-	http2                    bool // with TLS
+	nginxCache               string // further parameters of proxy_cache_path
+	http2                    bool   // with TLS
 
 	// enter gives a server that has started its load.
 	enter func(b *bench, e *entrant, address string, c certificate, o *quickOrigin) (*entrant, error)
@@ -27,15 +28,20 @@ func (j profileJob) startNode(ctx context.Context, b *bench) (*entrant, error) {
 		return nil, err
 	}
 	address := "127.0.0.1:" + ports[0]
-	keys := fmt.Sprintf(`name: origin, type: http, profile: %s, address: "http://%s", listen: %q%s`, j.profile, o.address, address, j.keys)
-	if j.http2 {
-		keys += fmt.Sprintf(", listen_tls: {cert: %q, key: %q}", c.file, c.keyFile)
-	}
-	n, err := b.startNode(ctx, j.profile, "  - {"+keys+"}\n")
+	n, err := b.startNode(ctx, j.profile, j.registry(o, address, c))
 	if err != nil {
 		return nil, err
 	}
 	return j.enter(b, &entrant{name: "edgecache", server: n.process, node: n}, address, c, o)
+}
+
+// registry returns the configuration of the mirror.
+func (j profileJob) registry(o *quickOrigin, address string, c certificate) string {
+	keys := fmt.Sprintf(`name: origin, type: http, profile: %s, address: "http://%s", listen: %q%s`, j.profile, o.address, address, j.keys)
+	if j.http2 {
+		keys += fmt.Sprintf(", listen_tls: {cert: %q, key: %q}", c.file, c.keyFile)
+	}
+	return "  - {" + keys + "}\n"
 }
 
 func (j profileJob) startNginx(setting nginxSetting) starter {
@@ -44,7 +50,7 @@ func (j profileJob) startNginx(setting nginxSetting) starter {
 		if err != nil {
 			return nil, err
 		}
-		blocks := nginxBlocks{main: "pcre_jit on;", http: setting.directives + j.nginxHTTP, location: j.nginxLocation}
+		blocks := nginxBlocks{main: "pcre_jit on;", http: setting.directives + j.nginxHTTP, location: j.nginxLocation, cache: j.nginxCache}
 		if j.http2 {
 			blocks.listen = "ssl http2"
 			blocks.http += fmt.Sprintf(nginxTLS, c.file, c.keyFile)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,10 +16,13 @@ type profiledReads struct {
 	cookies         []string
 	otherUser       string // a header with which the request must not get the stored response
 	streams         int    // on each connection with HTTP/2 and TLS; 0: HTTP/1.1 without TLS
-	asks            asking
 
 	nginxHTTP, nginxLocation string // directives in these blocks, which do the profile's job for these requests
 }
+
+// ignoredCookies is a regular expression for a list of cookies with which a peer may answer from its cache.
+// It has no backslash, which Traffic Server would drop.
+const ignoredCookies = `(?:(?:_ga|_ga_[0-9A-Z]+|_fbp|_gid)=[^;]*+(?:; )?)*+`
 
 // browserHits have what Chrome sends when a visitor who is not logged in follows a link.
 var browserHits = profiledReads{
@@ -44,7 +46,7 @@ var browserHits = profiledReads{
 	cookies: []string{"_ga=GA1.1.1234567890.1760000000", "_ga_ABCDE12345=GS2.1.s1760000000.o3.g1.t1760000300",
 		"_fbp=fb.1.1760000000000.123456789012345678", "_gid=GA1.2.1234567890.17"},
 	otherUser: "Cookie: _ga=1; session=1",
-	nginxHTTP: `map $http_cookie $has_session { default 1; "~^(?:(?:_ga|_ga_\w+|_fbp|_gid)=[^;]*+(?:; )?)*+$" ""; }`,
+	nginxHTTP: `map $http_cookie $has_session { default 1; "~^` + ignoredCookies + `$" ""; }`,
 	nginxLocation: `proxy_cache_key $http_host$request_uri;
 		proxy_cache_bypass $has_session $http_authorization; proxy_no_cache $has_session $http_authorization;`,
 }
@@ -65,13 +67,13 @@ func (p profiledReads) overHTTP2(streams int) profiledReads {
 
 // loggedIn adds the cookie of a session, with which each request passes the cache.
 func (p profiledReads) loggedIn() profiledReads {
-	p.cookies, p.asks = append(slices.Clip(p.cookies), "session="+strings.Repeat("s", 32)), asksAlways
+	p.cookies = append(slices.Clip(p.cookies), "session="+strings.Repeat("s", 32))
 	return p
 }
 
 func (p profiledReads) contest() contest {
 	j := profileJob{profile: p.profile, nginxHTTP: p.nginxHTTP, nginxLocation: p.nginxLocation, http2: p.streams > 0, enter: p.enter}
-	c := contest{ours: j.startNode, peers: []starter{j.startNginx(nginxPlain)}, lasting: j.http2 || p.asks == asksAlways}
+	c := contest{ours: j.startNode, peers: []starter{j.startNginx(nginxPlain)}, lasting: j.http2}
 	if !j.http2 { // sendfile is of no use with TLS
 		c.peers = append(c.peers, j.startNginx(nginxNopush))
 	}
@@ -92,7 +94,7 @@ func (p profiledReads) lines() []string {
 
 // enter gives a server its load, and lets it store the answer.
 func (p profiledReads) enter(b *bench, e *entrant, address string, c certificate, o *quickOrigin) (*entrant, error) {
-	e.watch = func() (verdict, error) { return workload{asks: p.asks}.watchOrigin(o), nil }
+	e.watch = func() (verdict, error) { return workload{}.watchOrigin(o), nil }
 	url := address + p.folder + crawlName(0)
 	if p.streams == 0 {
 		load := wrkLoad{url: "http://" + url, header: strings.Join(p.lines(), "\n")}
@@ -109,7 +111,7 @@ func (p profiledReads) enter(b *bench, e *entrant, address string, c certificate
 
 // check fails unless a server answers with the origin's bytes, and asks the origin again for another user.
 func (p profiledReads) check(url string, c certificate, o *quickOrigin) error {
-	client := &http.Client{Timeout: local.Timeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: c.pool}}}
+	client := c.client()
 	defer client.CloseIdleConnections()
 	p.streams = 0
 	for _, lines := range [][]string{p.lines(), append(p.lines(), p.otherUser)} {

@@ -75,7 +75,7 @@ func (w workload) startProxy(name string, command proxy) starter {
 		if err != nil {
 			return nil, err
 		}
-		f := front{"http://127.0.0.1:" + ports[0], w.folder + crawlFormat, o}
+		f := front{base: "http://127.0.0.1:" + ports[0], path: w.folder + crawlFormat, origin: o}
 		words, err := command(b, f.address(), o.address)
 		if err != nil {
 			return nil, err
@@ -92,14 +92,23 @@ func (w workload) startProxy(name string, command proxy) starter {
 	}
 }
 
-func (w workload) startVarnish(ctx context.Context, b *bench) (*entrant, error) {
-	o, err := b.newQuickOrigin(`"1"`)
-	if err != nil {
-		return nil, err
+// withTrafficServer returns the workload's comparison with nginx and Traffic Server, which has this room.
+func (w workload) withTrafficServer(size room) contest {
+	c := w.contest()
+	c.ranked, c.peers = true, append(c.peers, w.startCache(trafficServerName, startTrafficServer, size))
+	return c
+}
+
+func (w workload) startCache(name string, start cachingPeer, size room) starter {
+	return func(ctx context.Context, b *bench) (*entrant, error) {
+		o, err := b.newQuickOrigin(`"1"`)
+		if err != nil {
+			return nil, err
+		}
+		server, address, err := start(ctx, b, o.address, size, nil)
+		if err != nil {
+			return nil, err
+		}
+		return w.enter(ctx, b, name, server, front{base: "http://" + address, path: w.folder + crawlFormat, origin: o})
 	}
-	server, address, err := b.startVarnish(ctx, o.address, siteVCL)
-	if err != nil {
-		return nil, err
-	}
-	return w.enter(ctx, b, "Varnish", server, front{"http://" + address, w.folder + crawlFormat, o})
 }

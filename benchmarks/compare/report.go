@@ -39,6 +39,9 @@ func writeReport(b *bench, outcomes []outcome) (string, error) {
 		if o.beside != "" {
 			what += ": " + o.beside
 		}
+		if o.peers != "" {
+			what += "; " + o.peers
+		}
 		if o.note != "" {
 			what += " (" + o.note + ")"
 		}
@@ -102,14 +105,19 @@ func peerVersions(ctx context.Context) string {
 	workerd, _ := findWorkerd()
 	caddy, _ := findCaddy()
 	traefik, _ := findTraefik()
+	note := func(name, said string) {
+		if version := versionNumber.FindString(said); version != "" {
+			peers = append(peers, name+" "+version)
+		}
+	}
+	note(trafficServerName, trafficServer.version(ctx, "--version"))
+	note("HAProxy", haproxy.version(ctx, "-v"))
 	for _, p := range [][3]string{
 		{"nginx", "nginx", "-v"}, {"Varnish", "varnishd", "-V"}, {"Caddy", caddy, "version"}, {"Traefik", traefik, "version"}, {"Redis", "redis-server", "--version"},
 		{"Consul", consul, "version"}, {"etcd", etcd, "--version"},
 		{"unbound", "unbound", "-V"}, {"dnsmasq", "dnsmasq", "--version"}, {"CoreDNS", "coredns", "-version"}, {"workerd", workerd, "--version"}, {"wrk", "wrk", "-v"},
 	} {
-		if version := versionNumber.FindString(firstLine(ctx, p[1], p[2])); version != "" {
-			peers = append(peers, p[0]+" "+version)
-		}
+		note(p[0], firstLine(ctx, p[1], p[2]))
 	}
 	return strings.Join(peers, ", ")
 }

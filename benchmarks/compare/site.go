@@ -1,38 +1,32 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"crypto/tls"
+	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"os"
-	"slices"
 	"strings"
 	"time"
 )
 
-// siteTraffic is what two browsers ask of a web site whose pages have 30 KB. What neither passes nor is new, is a hit.
+// siteTraffic is what two browsers ask of a web site. What neither passes nor is new, is a hit.
 type siteTraffic struct {
+	folder         string  // of the origin
 	passes, misses float64 // shares of the requests
-	http2          bool    // with TLS
+	loggedIn       bool    // each request has a session's cookie, and is for one stored page
 }
-
-var (
-	siteMix    = siteTraffic{passes: 0.1, misses: 0.1}
-	siteMisses = siteTraffic{misses: 1}
-)
 
 const (
 	sitePages = 1000 // that are hits
-	// siteAge is for how long the servers have the traffic before the first round. A young node has an empty
-	// store, free memory, and a forecast that looks at far more of its requests.
-	siteAge = time.Minute
-	// siteRound has several garbage collections of a full memory, so that the two nodes agree.
-	siteRound = 4 * time.Second
+	// siteMostRequests is more than a server answers in a second, unless all are hits.
+	siteMostRequests = 60_000
 	// siteStreams are under way on a browser's one connection. Each further connection of h2load would repeat its URLs.
 	siteStreams = 32
+	// A round has a garbage collection of a full memory, and all rounds together have no new name twice.
+	siteShortest, siteLongest = 1500 * time.Millisecond, 4 * time.Second
+	// siteTolerance is wide, because two full nodes evict and collect in different rounds.
+	siteTolerance = 0.1
 )
 
 // firefox has the headers of browserHits in the spelling of the other browser.
@@ -50,139 +44,182 @@ var firefox = []string{
 	"Priority: u=0, i",
 }
 
-func (s siteTraffic) overHTTP2() siteTraffic {
-	s.http2 = true
-	return s
-}
-
 // browsers returns the headers of each.
-func (s siteTraffic) browsers() [][]string {
+func (s siteTraffic) browsers(http2 bool) [][]string {
 	chrome := browserHits
-	if s.http2 {
+	if http2 {
 		chrome = chrome.overHTTP2(siteStreams)
+	}
+	if s.loggedIn {
+		chrome = chrome.loggedIn()
 	}
 	other := chrome
 	other.headers = firefox
 	return [][]string{chrome.lines(), other.lines()}
 }
 
-func (s siteTraffic) job() profileJob {
-	return profileJob{profile: "site", keys: `, rules: [{path: "` + passedPath + `*", pass: true}]`,
-		nginxHTTP: pageBuffers + browserHits.nginxHTTP, nginxLocation: browserHits.nginxLocation, http2: s.http2, enter: s.enter}
-}
-
-func (s siteTraffic) against(peers ...starter) contest {
-	return contest{ours: s.job().startNode, peers: peers, lasting: true, age: siteAge, shortest: siteRound, longest: siteAge / 4}
-}
-
-func (s siteTraffic) againstNginx() contest {
-	nginx := s.job().startNginx
-	if s.http2 { // sendfile is of no use with TLS
-		return s.against(nginx(nginxPlain), nginx(nginxReopening))
-	}
-	return s.against(nginx(nginxSendfile), nginx(nginxSendingOnce))
-}
-
-// pageBuffers let nginx read and write a page at once.
-const pageBuffers = "proxy_buffer_size 32k; proxy_buffers 8 32k; proxy_temp_file_write_size 64k;"
-
-// siteVCL does the job of the profile site for these requests.
-const siteVCL = `if (req.url ~ "^` + passedPath + `" || req.http.Authorization ||
-		(req.http.Cookie && req.http.Cookie !~ "^(?:(?:_ga|_ga_\w+|_fbp|_gid)=[^;]*+(?:; )?)*+$")) { return (pass); }`
-
-func (s siteTraffic) startVarnish(ctx context.Context, b *bench) (*entrant, error) {
-	o, c, err := b.originAndCertificate()
-	if err != nil {
-		return nil, err
-	}
-	server, address, err := b.startVarnish(ctx, o.address, siteVCL)
-	if err != nil {
-		return nil, err
-	}
-	return s.enter(b, &entrant{name: "Varnish", server: server}, address, c, o)
-}
-
-// enter gives a server a load for each browser, and lets it store the pages.
-func (s siteTraffic) enter(b *bench, e *entrant, address string, c certificate, o *quickOrigin) (*entrant, error) {
-	base := "http://" + address
-	if s.http2 {
-		base = "https://" + address
-	}
-	var loads []func(int) (generator, error)
-	for browser, lines := range s.browsers() {
-		loads = append(loads, func(round int) (generator, error) {
-			paths := s.draw(browser, round, b.duration)
-			if !s.http2 {
-				return wrkLoad{url: base, header: strings.Join(lines, "\n"), paths: paths}.generator(b, round)
-			}
-			urls, err := b.writeNew("urls", base+strings.Join(paths, "\n"+base)+"\n")
+// on returns the contest of a site's servers for this traffic.
+func (s siteTraffic) on(shape siteShape) contest {
+	return contest{lasting: true, shortest: siteShortest, longest: siteLongest, tolerance: siteTolerance, ranked: shape.members == 0,
+		running: func(ctx context.Context, b *bench) ([]*entrant, error) {
+			servers, err := b.openSite(ctx, shape)
 			if err != nil {
-				return generator{}, err
+				return nil, err
 			}
-			return h2load(b, 1, siteStreams, lines, "-i", urls)
+			v := &visit{siteTraffic: s, site: servers, duration: b.duration, drawn: map[[2]int][]string{}}
+			if err := v.begin(ctx); err != nil {
+				return nil, err
+			}
+			_, err = b.takeTurns(ctx, servers.entrants, 0, b.duration/2)
+			return servers.entrants, err
+		}}
+}
+
+// A visit is the traffic of one figure on a site.
+type visit struct {
+	siteTraffic
+	site     *site
+	duration time.Duration       // of a round
+	stored   []string            // the paths of the hits
+	drawn    map[[2]int][]string // by browser and round
+}
+
+// begin lets the servers store the pages of the hits, and gives them their loads.
+func (v *visit) begin(ctx context.Context) (err error) {
+	switch {
+	case v.loggedIn:
+		_, v.stored, err = v.site.storePages(ctx, v.folder, 1)
+	case v.misses < 1:
+		_, v.stored, err = v.site.storePages(ctx, v.folder, sitePages)
+	}
+	for _, e := range v.site.entrants {
+		v.enter(ctx, e)
+	}
+	return err
+}
+
+// storePages has each browser fetch half of some new pages, and then the other's half. It fails unless
+// each server has stored them, and asks the origin again for a user. The pages are new, because
+// Traffic Server overwrites its oldest pages however much they are read.
+func (s *site) storePages(ctx context.Context, folder string, count int) (first int, paths []string, err error) {
+	first = s.names.successive(count)
+	for i := range count {
+		paths = append(paths, folder+crawlName(first+i))
+	}
+	browsers := siteTraffic{}.browsers(false)
+	return first, paths, onEach(s.entrants, func(e *entrant) error {
+		var calls int
+		for pass := range 3 {
+			some, someErr := e.read(ctx, paths[:count/2], browsers[pass%2])
+			rest, restErr := e.read(ctx, paths[count/2:], browsers[(pass+1)%2])
+			if err := errors.Join(someErr, restErr); err != nil {
+				return err
+			}
+			calls = some + rest
+		}
+		if !seldom(float64(calls), float64(count)) {
+			return fmt.Errorf("%d of %d pages were not stored", calls, count)
+		}
+		calls, err := e.read(ctx, paths[:1], browserHits.loggedIn().lines())
+		if err == nil && calls == 0 {
+			err = errors.New("a user got the page of a visitor")
+		}
+		return err
+	})
+}
+
+// enter gives a server a load for each browser.
+func (v *visit) enter(ctx context.Context, e *entrant) {
+	var loads []func(int) (generator, error)
+	var answered []string // in the last round of the first browser
+	for browser, lines := range v.browsers(v.site.http2) {
+		loads = append(loads, func(round int) (generator, error) {
+			paths := v.draw(browser, round)
+			g, err := v.site.generator(e.front.base, paths, lines, round)
+			if count := g.answers; browser == 0 {
+				g.answers = func(output string) (float64, error) {
+					n, err := count(output)
+					answered = paths[:min(int(n), len(paths))]
+					return n, err
+				}
+			}
+			return g, err
 		})
 	}
 	e.load, e.otherLoads = loads[0], loads[1:]
-	e.watch = func() (verdict, error) { return s.watch(e, o) }
-	return e, s.fill(base, c, o)
+	e.watch = func() (verdict, error) { return v.watch(ctx, e, &answered), nil }
 }
 
-// draw returns the paths for a browser in a round, which are the same for all sides. Round 0 lets the servers age.
-func (s siteTraffic) draw(browser, round int, duration time.Duration) (paths []string) {
-	const most, newPages = 40_000, 400_000 // requests a second; the new pages of a browser in any round
-	if round == 0 {
-		duration = siteAge / 4
+func (s *site) generator(base string, paths, headers []string, round int) (generator, error) {
+	if !s.http2 {
+		return wrkLoad{url: base, header: strings.Join(headers, "\n"), paths: paths}.generator(s.field, round)
+	}
+	urls, err := s.field.writeShared("urls", base+strings.Join(paths, "\n")+"\n") // later lines take the host of the first
+	if err != nil {
+		return generator{}, err
+	}
+	return h2load(s.field, 1, siteStreams, headers, "-i", urls)
+}
+
+// draw returns the paths for a browser in a round, which are the same for all sides.
+func (v *visit) draw(browser, round int) []string {
+	key := [2]int{browser, round}
+	if v.drawn[key] != nil {
+		return v.drawn[key]
 	}
 	random := rand.New(rand.NewPCG(uint64(browser), uint64(round)))
-	fresh := unseen(0, 2*round+browser, newPages)
-	for range int(most * duration.Seconds() / 2) {
+	paths := make([]string, int(siteMostRequests*v.duration.Seconds()/2))
+	for i := range paths {
 		switch x := random.Float64(); {
-		case x < s.misses:
-			paths, fresh = append(paths, pagePaths+crawlName(max(fresh[0], sitePages))), fresh[1:]
-		case x < s.misses+s.passes:
-			paths = append(paths, passedPagePaths+crawlName(0))
+		case x < v.misses:
+			paths[i] = v.folder + crawlName(v.site.names.scattered(1)[0])
+		case x < v.misses+v.passes:
+			paths[i] = passedPagePaths + crawlName(0)
 		default:
-			paths = append(paths, pagePaths+crawlName(random.IntN(sitePages)))
+			paths[i] = v.stored[random.IntN(len(v.stored))]
 		}
 	}
+	v.drawn[key] = paths
 	return paths
 }
 
-// fill has each browser fetch half of the pages, and checks that a user's request passes.
-func (s siteTraffic) fill(base string, c certificate, o *quickOrigin) error {
-	client := &http.Client{Timeout: local.Timeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: c.pool}}}
-	defer client.CloseIdleConnections()
-	s.http2 = false
-	browsers := s.browsers()
-	for i := range sitePages + 1 {
-		name, lines, before := crawlName(i%sitePages), browsers[i%len(browsers)], o.calls.Load()
-		if i == sitePages {
-			lines = append(slices.Clip(lines), browserHits.otherUser)
-		}
-		switch body, err := getWithHeaders(client, base+pagePaths+name, lines); {
-		case err != nil:
-			return err
-		case !bytes.Equal(body, originBody(pagePaths, name)) || o.calls.Load() == before:
-			return fmt.Errorf("%s with %q: not the origin's answer: %.200q", name, lines[len(lines)-1], body)
-		}
+// watch fails a round in which the origin gets another share of the requests. After misses, it notes what the server has kept and written.
+func (v *visit) watch(ctx context.Context, e *entrant, answered *[]string) verdict {
+	o := e.front.origin
+	if v.loggedIn {
+		return workload{asks: asksAlways}.watchOrigin(o)
+	} else if v.misses == 0 {
+		return workload{}.watchOrigin(o)
 	}
-	return nil
-}
-
-// watch fails a round in which the origin gets another share of the requests, and notes what the server writes.
-func (s siteTraffic) watch(e *entrant, o *quickOrigin) (verdict, error) {
 	const slack = 0.02
 	calls, written := o.calls.Load(), writtenBy(e)
 	return func(answers float64) (string, error) {
 		asked := float64(o.calls.Load()-calls) / answers
-		if want := s.misses + s.passes; asked < want-slack || asked > want*(1+slack)+slack+2*connections/answers {
+		if want := v.misses + v.passes; asked < want-slack || asked > want*(1+slack)+slack+2*connections/answers {
 			return "", fmt.Errorf("the origin got %s of the requests, but %s expected", percent(asked, 1), percent(want, 1))
 		}
-		if s.misses < 1 {
+		if v.misses < 1 {
 			return "", nil
 		}
-		return fmt.Sprintf("writes %.1f bytes for each byte of the pages", (writtenBy(e)-written)/(asked*answers*pageSize)), nil
-	}, nil
+		each := (writtenBy(e) - written) / (asked * answers * float64(len(originBody(v.folder, crawlName(0)))))
+		kept, err := e.keeps(ctx, *answered)
+		return fmt.Sprintf("keeps %s, and writes %.1f bytes for each byte of the answers", percent(kept, 1), each), err
+	}
+}
+
+// keeps returns the share of its latest misses that a server answers without the origin. It fails if
+// that is less than half, because a miss that stores nothing is cheap.
+func (e *entrant) keeps(ctx context.Context, missed []string) (float64, error) {
+	const samples, stride = 50, 10
+	var paths []string
+	for i := len(missed) - 1; i >= 0 && len(paths) < samples; i -= stride {
+		paths = append(paths, missed[i])
+	}
+	calls, err := e.read(ctx, paths, browserHits.lines())
+	if err == nil && 2*calls > len(paths) {
+		err = fmt.Errorf("%d of %d recent misses were not stored", calls, len(paths))
+	}
+	return 1 - float64(calls)/float64(len(paths)), err
 }
 
 // writtenBy returns the bytes that a server's processes have caused to be written to disk.

@@ -88,6 +88,11 @@ func (b *bench) newCertificate() (c certificate, err error) {
 	return c, err
 }
 
+// client trusts the certificate, speaks HTTP/1.1, and keeps its connections.
+func (c certificate) client() *http.Client {
+	return &http.Client{Timeout: local.Timeout, Transport: &http.Transport{MaxIdleConnsPerHost: siteReaders, TLSClientConfig: &tls.Config{RootCAs: c.pool}}}
+}
+
 // serves checks that a URL answers with the document, over the TLS that both
 // sides must speak, and that a second connection resumes the session of the first.
 func (c certificate) serves(url string) error {

@@ -78,7 +78,7 @@ func (b *bench) takeTurns(ctx context.Context, entrants []*entrant, round int, d
 		}
 	}
 	for i, ended := range awaitIdle(ctx, entrants) {
-		shares[i].cpu = ended.since(began[i], entrants[i].server.cores)
+		shares[i].cpu = ended.since(began[i], entrants[i].server.cores+entrants[i].helpers)
 	}
 	return shares, ctx.Err()
 }

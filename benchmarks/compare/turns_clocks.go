@@ -13,27 +13,30 @@ import (
 // clocks are the CPU times of a server's processes, by their id.
 type clocks map[int]time.Duration
 
-// since returns the CPU time of the processes that worked most, one for each core.
+// since returns the CPU time of the processes that worked most, up to a count.
 // The others of a peer only manage, and nginx's loader scans the cache once after the start.
-func (c clocks) since(before clocks, cores int) (sum time.Duration) {
+func (c clocks) since(before clocks, count int) (sum time.Duration) {
 	var used []time.Duration
 	for pid, now := range c {
 		used = append(used, now-before[pid])
 	}
 	slices.Sort(used)
-	for _, d := range used[max(0, len(used)-cores):] {
+	for _, d := range used[max(0, len(used)-count):] {
 		sum += d
 	}
 	return sum
 }
 
-// readClocks returns the clocks of each server's process group.
+// readClocks returns the clocks of each server's process group, or of all members of a cluster.
 func readClocks(entrants []*entrant) []clocks {
 	all := make([]clocks, len(entrants))
 	byGroup := map[int]clocks{}
 	for i, e := range entrants {
 		all[i] = clocks{}
 		byGroup[e.server.cmd.Process.Pid] = all[i]
+		for _, m := range e.members {
+			byGroup[m.cmd.Process.Pid] = all[i]
+		}
 	}
 	entries, _ := os.ReadDir("/proc") // it exists wherever compare can pin itself
 	for _, entry := range entries {

@@ -67,7 +67,7 @@ func (w wrkLoad) generator(b *bench, round int) (generator, error) {
 	}
 	args = append(args, w.url)
 	if width > 0 {
-		file, err := b.writeNew("values", string(values))
+		file, err := b.writeShared("values", string(values))
 		if err != nil {
 			return generator{}, err
 		}

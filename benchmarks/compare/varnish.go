@@ -23,12 +23,21 @@ const varnishSilent = "vsl_mask=-Begin,-End,-Link,-Timestamp,-Hit,-Filters,-VCL_
 	"-BereqMethod,-BereqURL,-BereqProtocol,-BereqHeader,-BereqUnset,-BereqAcct,-BerespProtocol,-BerespStatus,-BerespReason,-BerespHeader,-BerespUnset," +
 	"-BackendOpen,-BackendClose,-Fetch_Body,-Length,-Storage,-TTL,-ExpKill"
 
+// siteVCL does the job of the profile site for our requests.
+const siteVCL = `if (req.url ~ "^` + passedPath + `" || req.http.Authorization ||
+		(req.http.Cookie && req.http.Cookie !~ "^` + ignoredCookies + `$")) { return (pass); }`
+
+// startSiteVarnish is a cachingPeer without TLS, which stores only in memory.
+func startSiteVarnish(ctx context.Context, b *bench, origin string, size room, _ *certificate) (*process, string, error) {
+	return b.startVarnish(ctx, origin, siteVCL, size)
+}
+
 func varnishHits(ctx context.Context, b *bench) (*entrant, error) {
 	o, err := b.origin()
 	if err != nil {
 		return nil, err
 	}
-	server, address, err := b.startVarnish(ctx, o.address, "")
+	server, address, err := b.startVarnish(ctx, o.address, "", plainSite.room)
 	if err != nil {
 		return nil, err
 	}
@@ -38,8 +47,9 @@ func varnishHits(ctx context.Context, b *bench) (*entrant, error) {
 
 // startVarnish starts Varnish with one pool of threads, which is right for one core.
 // A thread lingers on its connection during the turns of the other sides, as it
-// would under a steady load. recv begins its vcl_recv.
-func (b *bench) startVarnish(ctx context.Context, origin, recv string) (_ *process, address string, err error) {
+// would under a steady load, and all threads exist from the start. Varnish does not
+// unpack a packed body to check it. recv begins its vcl_recv.
+func (b *bench) startVarnish(ctx context.Context, origin, recv string, size room) (_ *process, address string, err error) {
 	if err := b.need("varnishd", "varnish"); err != nil {
 		return nil, "", err
 	}
@@ -57,6 +67,7 @@ func (b *bench) startVarnish(ctx context.Context, origin, recv string) (_ *proce
 	}
 	address = "127.0.0.1:" + ports[0]
 	server, err := b.start(ctx, serves("http://"+address+originPath+name), "varnishd", "-F", "-n", filepath.Join(b.dir, "varnish"), "-f", config,
-		"-a", address, "-s", "malloc,256m", "-p", "thread_pools=1", "-p", "timeout_linger=1", "-p", varnishSilent)
+		"-a", address, "-s", fmt.Sprintf("malloc,%dm", size.memory), "-p", "thread_pools=1", "-p", "thread_pool_min=500",
+		"-p", "http_gzip_support=off", "-p", "timeout_linger=1", "-p", varnishSilent)
 	return server, address, err
 }

@@ -30,12 +30,8 @@ func (b *bench) startCluster(ctx context.Context, label, registries string, coun
 		return nil, err
 	}
 	var all []*node
-	for i, port := range ports {
-		join := ""
-		if i > 0 {
-			join = fmt.Sprintf("%q", "127.0.0.1:"+ports[0])
-		}
-		section := fmt.Sprintf("gossip: {peer_listen: %q, join: [%s]}", "127.0.0.1:"+port, join)
+	for i := range ports {
+		section := gossipSection(ports, i)
 		n, config, err := b.configureNode(fmt.Sprintf("%s-%d", label, i+1), registries, append(sections[:len(sections):len(sections)], section)...)
 		if err != nil {
 			return nil, err
@@ -49,18 +45,32 @@ func (b *bench) startCluster(ctx context.Context, label, registries string, coun
 		}
 		all = append(all, n)
 	}
+	return all, awaitCluster(ctx, all)
+}
+
+// gossipSection configures the member with the i-th of these ports. All join through the first.
+func gossipSection(ports []string, i int) string {
+	join := ""
+	if i > 0 {
+		join = fmt.Sprintf("%q", "127.0.0.1:"+ports[0])
+	}
+	return fmt.Sprintf("gossip: {peer_listen: %q, join: [%s]}", "127.0.0.1:"+ports[i], join)
+}
+
+// awaitCluster waits until all nodes see each other, and agree on the owners of keys.
+func awaitCluster(ctx context.Context, all []*node) error {
 	seeing, cancel := context.WithTimeout(ctx, settleLimit)
 	defer cancel()
-	err = poll(seeing, func() error {
+	err := poll(seeing, func() error {
 		for _, n := range all {
-			if err := n.sees(count); err != nil {
+			if err := n.sees(len(all)); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
 	pause(ctx, settling)
-	return all, err
+	return err
 }
 
 // settling is several times as long as nodes take to agree on who owns which

@@ -13,7 +13,7 @@ import (
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
-// A workload is what a node and nginx are asked, in front of equal origins.
+// A workload is what a node and its peers are asked, in front of equal origins.
 type workload struct {
 	mirror bool   // the node is a mirror; otherwise it answers lookups
 	folder string // of the origin; "": originPath
@@ -52,6 +52,7 @@ func (w workload) contest() contest {
 type front struct {
 	base, path string // the path has a verb for the number of a name
 	origin     *quickOrigin
+	headers    string // of appendRequest; each line has its end
 }
 
 func (f front) url(i int) string { return f.base + fmt.Sprintf(f.path, i) }
@@ -60,7 +61,7 @@ func (f front) address() string { return strings.TrimPrefix(f.base, "http://") }
 
 func (f front) appendRequest(dst []byte, i int) []byte {
 	dst = fmt.Appendf(append(dst, "GET "...), f.path, i)
-	return append(append(append(dst, " HTTP/1.1\r\nHost: "...), f.address()...), "\r\n\r\n"...)
+	return fmt.Appendf(dst, " HTTP/1.1\r\nHost: %s\r\n%s\r\n", f.address(), f.headers)
 }
 
 func (w workload) startNode(ctx context.Context, b *bench) (*entrant, error) {
@@ -95,13 +96,13 @@ func (w workload) nodeFront(ctx context.Context, b *bench) (*node, front, error)
 			return nil, front{}, err
 		}
 		n, base, err := b.startMirrorOf(ctx, servers, memory)
-		return n, front{base, w.folder + crawlFormat, o}, err
+		return n, front{base: base, path: w.folder + crawlFormat, origin: o}, err
 	}
 	n, err := b.startNode(ctx, "lookups", fmt.Sprintf(quickRegistry, o.address), memory)
 	if err != nil {
 		return nil, front{}, err
 	}
-	return n, front{n.data, "/v1/services/" + crawlFormat + "?view=document", o}, nil
+	return n, front{base: n.data, path: "/v1/services/" + crawlFormat + "?view=document", origin: o}, nil
 }
 
 // serversOf returns the addresses of an origin.
@@ -151,7 +152,7 @@ func (w workload) startNginx(setting nginxSetting) starter {
 		if err != nil {
 			return nil, err
 		}
-		return w.enter(ctx, b, setting.name, server, front{"http://" + address, w.folder + crawlFormat, o})
+		return w.enter(ctx, b, setting.name, server, front{base: "http://" + address, path: w.folder + crawlFormat, origin: o})
 	}
 }
 

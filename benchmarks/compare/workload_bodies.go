@@ -1,9 +1,11 @@
 package main
 
 import (
+	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,7 +18,8 @@ const (
 	passedPath      = "/passed/"       // documents that no server stores
 	packablePath    = "/packable/"     // 20 KB of JSON, with gzip for clients that take it
 	sitePath        = "/site/"         // the documents as pages of HTML
-	pagePaths       = "/public/pages/" // pages of 30 KB that do not pack, as if the origin had packed them
+	pagePaths       = "/public/pages/" // pages of HTML, packed to 30 KB for all clients
+	plainPagePaths  = "/public/plain/" // pages of 30 KB that do not pack
 	passedPagePaths = passedPath + "pages/"
 	largePath       = "/large/"
 	hugePath        = "/huge/"
@@ -37,6 +40,8 @@ func originBody(folder, name string) []byte {
 	case packablePath:
 		return packable()
 	case pagePaths, passedPagePaths:
+		return packedPageOf(name)
+	case plainPagePaths:
 		return noiseOf(name, pageSize)
 	case largePath:
 		return noiseOf(name, largeSize)
@@ -53,13 +58,40 @@ var noise = sync.OnceValue(func() []byte {
 	return bytes
 })
 
-const noiseStarts = 1 << 16
+const noiseStarts = 10_000_000 // one for each name
 
 // noiseOf returns other bytes for each name.
-func noiseOf(name string, size int) []byte {
-	var i int
-	_, _ = fmt.Sscanf(name, crawlFormat, &i) // any other name gets the bytes of the first
-	return noise()[i%noiseStarts:][:size]
+func noiseOf(name string, size int) []byte { return noise()[numberOf(name)%noiseStarts:][:size] }
+
+// numberOf returns 0 for a name that crawlName has not made.
+func numberOf(name string) int {
+	_, digits, _ := strings.Cut(name, "-")
+	n, _ := strconv.Atoi(digits)
+	return max(n, 0)
+}
+
+// packedPage is a list of links, of about 130 KB before it was packed.
+var packedPage = sync.OnceValue(func() []byte {
+	random := rand.New(rand.NewPCG(4, 0))
+	words := make([]string, 1000)
+	for i := range words {
+		for range 2 + random.IntN(8) {
+			words[i] += string(rune('a' + random.IntN(16)))
+		}
+	}
+	word := func() string { return words[random.IntN(len(words))] }
+	var page []byte
+	for range 1720 {
+		page = fmt.Appendf(page, `<li class="entry"><a href="/%s/%d">%s %s %s %s</a></li>`, word(), random.IntN(1000), word(), word(), word(), word())
+	}
+	return fasthttp.AppendGzipBytes(nil, page)
+})
+
+// packedPageOf returns other bytes for each name. They differ in the time in gzip's header, so the origin packs only once.
+func packedPageOf(name string) []byte {
+	page := slices.Clone(packedPage())
+	binary.LittleEndian.PutUint32(page[4:], uint32(numberOf(name)))
+	return page
 }
 
 // packable is like the index of a package's versions.
@@ -76,8 +108,12 @@ var packable = sync.OnceValue(func() []byte {
 func writeBody(ctx *fasthttp.RequestCtx, folder string, body []byte) {
 	ctx.SetContentType("application/json")
 	switch folder {
-	case sitePath, pagePaths, passedPagePaths:
+	case sitePath, plainPagePaths:
 		ctx.SetContentType("text/html")
+	case pagePaths, passedPagePaths:
+		ctx.SetContentType("text/html")
+		ctx.Response.Header.Set("Vary", "Accept-Encoding")
+		ctx.Response.Header.SetContentEncoding("gzip")
 	case largePath, hugePath:
 		ctx.SetContentType("application/octet-stream")
 	case packablePath:

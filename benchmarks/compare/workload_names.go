@@ -45,13 +45,17 @@ func byZipf(stored, round, n int) []int {
 	return names
 }
 
-// unseen returns names that no other round has. They are scattered, because
-// Pebble takes keys more cheaply in their order.
+// unseen returns names that no other round has.
 func unseen(_, round, n int) []int {
-	const prime, stride = 9_999_991, 3_819_661 // the multiples of stride repeat only after prime names
 	names := make([]int, n)
 	for i := range names {
-		names[i] = (1 + round*n + i) * stride % prime
+		names[i] = scatter(1 + round*n + i)
 	}
 	return names
+}
+
+// scatter returns the i-th name of an order that is not that of the keys, which Pebble would take more cheaply.
+func scatter(i int) int {
+	const prime, stride = 9_999_991, 3_819_661 // the multiples of stride repeat only after prime names
+	return i * stride % prime
 }

@@ -28,10 +28,10 @@ func TestAServerMustAnswerEachNameWithTheOriginsBytes(t *testing.T) {
 	}
 	defer func() { _ = o.down() }()
 	w := workload{folder: originPath, names: 100}
-	if err := w.readAll(t.Context(), front{"http://" + o.address, originPath + crawlFormat, o}); err != nil || o.calls.Load() != 100 {
+	if err := w.readAll(t.Context(), front{base: "http://" + o.address, path: originPath + crawlFormat, origin: o}); err != nil || o.calls.Load() != 100 {
 		t.Errorf("%d calls, %v; want 100", o.calls.Load(), err)
 	}
-	if w.readAll(t.Context(), front{"http://" + o.address, originPath + "other-%d", o}) == nil {
+	if w.readAll(t.Context(), front{base: "http://" + o.address, path: originPath + "other-%d", origin: o}) == nil {
 		t.Error("the document of another name was accepted")
 	}
 }
