@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"runtime/debug"
 	"strconv"
 	"time"
 
@@ -52,6 +53,7 @@ func printPaced(_ context.Context, args []string) error {
 	if len(args) != 1 || json.Unmarshal([]byte(args[0]), &p) != nil {
 		return errors.New("a pace in JSON expected")
 	}
+	debug.SetGCPercent(-1) // a collection here would count against the server
 	began := time.Now()
 	times, err := p.send(pacedConnections, func() time.Duration { return time.Since(began) })
 	if err != nil {

@@ -76,7 +76,7 @@ func pageSections(entries, clients int) []section {
 			{"site/miss", "×", "the miss of a page that is not packed", "30 KB", "miss, plain page"},
 			{"site/miss-small", "×", "a small miss", "1 KB", "miss, 1 KB"},
 			{"site/miss-cluster", "×", "the miss of `site/miss` on three members together, against a lone node", "each has 32 MiB of memory and a store of 128 MiB", ""},
-			{"site/tail", "×", "99th percentile of hits beside misses, against the best peer", "8 000 requests a second for packed pages, each eighth a miss", ""},
+			{"site/tail", "×", "99th percentile of hits beside misses, against the best peer", "4 000 requests a second for packed pages, each eighth a miss", ""},
 			{"site/memory", "MiB", "peak resident memory, against the smallest peer", "256 MiB of cache; nginx has the kernel's page cache instead, which does not count", ""},
 		}},
 		{"Memory", "", []row{

@@ -70,7 +70,7 @@ func (s siteTraffic) on(shape siteShape) contest {
 			if err := v.begin(ctx); err != nil {
 				return nil, err
 			}
-			_, err = b.takeTurns(ctx, servers.entrants, 0, b.duration/2)
+			_, err = b.takeTurns(ctx, servers.entrants, 0, b.duration*2/3) // h2load spends its first turns on reading the URLs
 			return servers.entrants, err
 		}}
 }

@@ -14,7 +14,7 @@ func siteFigures() []figure {
 		{"site/mix", "packed pages with 80 % hits, 10 % passes and 10 % misses", "", nil, mix.on(plainSite)},
 		{"site/miss", "misses of pages of 30 KB that come without Content-Encoding, and do not pack", "", nil, missesOf(plainPagePaths).on(plainSite)},
 		{"site/miss-packed", "misses of pages that the origin has packed to 30 KB", "", nil, missesOf(pagePaths).on(plainSite)},
-		{"site/tail", "99th percentile of 7 000 hits a second beside 1 000 misses, all of packed pages, of the best peer over ours", "≥ 0.33", atLeast(0.33), ofSite(tailP99)},
+		{"site/tail", "99th percentile of 3 500 hits a second beside 500 misses, all of packed pages, of the best peer over ours", "≥ 0.33", atLeast(0.33), ofSite(tailP99)},
 		{"site/memory", "MiB of peak resident memory with 256 MiB of cache, after the traffic so far", "≤ 410 MiB", atMost(410), ofSite(siteMemory)},
 		{"site/miss-small", "misses of 1 KB", "", nil, missesOf(sitePath).on(plainSite)},
 		{"site/mix-http2", "the requests of site/mix over HTTP/2 and TLS, without Varnish", "", nil, mix.on(http2Site)},

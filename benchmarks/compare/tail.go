@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	tailHits, tailMisses = 7000, 1000 // a second
+	tailHits, tailMisses = 3500, 500 // a second; at twice that, a slow core cannot keep up
 	tailTurn             = 3 * time.Second
 	tailRounds           = 3 // at most, because they are long
 )
