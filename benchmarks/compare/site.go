@@ -210,7 +210,7 @@ func (v *visit) watch(ctx context.Context, e *entrant, answered *[]string) verdi
 // keeps returns the share of its latest misses that a server answers without the origin. It fails if
 // that is less than half, because a miss that stores nothing is cheap.
 func (e *entrant) keeps(ctx context.Context, missed []string) (float64, error) {
-	const samples, stride = 50, 10
+	const samples, stride = 50, 2
 	var paths []string
 	for i := len(missed) - 1; i >= 0 && len(paths) < samples; i -= stride {
 		paths = append(paths, missed[i])
