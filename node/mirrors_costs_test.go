@@ -73,9 +73,9 @@ func TestTheAllocationsOfAMissAreBounded(t *testing.T) {
 		size       int
 		most       float64
 	}{
-		{"short", "", 1000, 98},
-		{"page", "", 30_000, 135},
-		{"site", "profile: site, ", 30_000, 158},
+		{"short", "", 1000, 86},
+		{"page", "", 30_000, 100},
+		{"site", "profile: site, ", 30_000, 122},
 	} {
 		t.Run(miss.name, func(t *testing.T) {
 			n := openFleetNode(t, "edge", fmt.Sprintf("http: {listen: \"127.0.0.1:0\", drain: 0s}\n"+
