@@ -187,7 +187,7 @@ func (d *disk) writeBatch(b *batch) error {
 			continue
 		}
 		if d.mayFile(s.Key, s.Record) {
-			id := bodies.FileID(s.Key, s.Record.Document)
+			id := d.replicator.fileID(s.Key, s.Record)
 			if file := d.bodies.Put(s.Key, id, s.Record.Document); file != nil {
 				defer file.Release() // until the record is written, only this hold keeps the sweep away
 				s.Record = referTo(id, s.Record)
