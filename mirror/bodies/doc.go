@@ -31,7 +31,7 @@
 //
 //	store.go, store_open.go         the Store, its options and open files
 //	store_documents.go              long documents of records as files
-//	store_items.go                  the shorter of them as items, in the files of package segment
+//	store_items*.go                 the shorter of them as items, in the files of package segment; finds them at the start
 //	store_evict.go, index.go        evicts files from a full disk, in the order of package eviction
 //	store_sweep.go, store_scrub.go  finds files at the start, removes unused ones, looks for damage
 //	store_memory.go, budget.go      the memory limit, its timeouts, and spilling to disk

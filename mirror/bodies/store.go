@@ -72,6 +72,10 @@ type Store struct {
 	refused    atomic.Bool // the file system gets no segments
 	reclaiming sync.Mutex  // lets one call load, reclaim or move items at a time; taken before all others
 
+	listing  sync.Mutex // lets one call read the table of the segments, and protects hasTable
+	hasTable bool
+	listed   atomic.Pointer[listing] // nil before that, and after [Store.Load]
+
 	written, evicted, damaged atomic.Int64
 	warming                   atomic.Bool // see [Store.Warm]
 	failing                   atomic.Bool // the last file could not be written
@@ -82,7 +86,6 @@ type Store struct {
 	unfiled  map[*body]struct{} // the bodies that are no whole files
 	open     list.List          // of the other bodies, the least recently used first
 	files    *index
-	listed   []segment.Entry // what the table had, until [Store.Load] takes it
 	swept    cursor
 	doubted  cursor    // the sweep has looked at each file since [Store.Doubt] when it has come this far
 	searched time.Time // see [Store.searchLocked]

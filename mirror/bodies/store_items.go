@@ -5,7 +5,6 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
-	"slices"
 	"syscall"
 	"time"
 
@@ -43,45 +42,6 @@ func (s *Store) overhead() int64 {
 func (s *Store) isForSegment(length int64) bool {
 	usable := s.Dir != "" && s.Block <= segment.Block && !s.refused.Load()
 	return usable && length >= LeastFiled && length <= MostInSegment && s.loadItems() == nil
-}
-
-// loadItems puts the items of earlier processes into the index, unless they are there.
-func (s *Store) loadItems() error {
-	if s.hasItems.Load() {
-		return nil
-	}
-	s.reclaiming.Lock()
-	defer s.reclaiming.Unlock()
-	if s.hasItems.Load() {
-		return nil
-	}
-	entries, err := s.segments.Load()
-	if err != nil {
-		return err
-	}
-	now := time.Now()
-	s.mu.Lock()
-	s.files.grow(len(entries))
-	s.listed = entries
-	s.mu.Unlock()
-	for step := range slices.Chunk(entries, stepFiles) {
-		s.mu.Lock()
-		for _, e := range step {
-			if s.files.at[e.ID] != 0 { // it was dropped and put again, just before the stop
-				s.segments.Drop(e.Item, true)
-				continue
-			}
-			at := s.files.addItem(e.ID, e.Item, notAfter(now, time.Unix(0, e.Used)))
-			s.files.slots[at].opened = true
-			s.written.Add(s.files.slots[at].size)
-		}
-		s.mu.Unlock()
-	}
-	if len(entries) > 0 {
-		s.Doubt()
-	}
-	s.hasItems.Store(true)
-	return nil
 }
 
 // putItem is [Store.Put] for a new item. The item stays closed until somebody wants to read it.

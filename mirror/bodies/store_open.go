@@ -33,7 +33,7 @@ func (s *Store) find(id string) (*body, error) {
 	}
 	opened, err := s.openFile(id, item, true)
 	if err != nil {
-		_ = s.loadItems() // it may be one of them; Load reports an error
+		s.loadItem(id)
 	}
 	s.mu.Lock()
 	moved := s.itemLocked(id) != item

@@ -41,10 +41,13 @@ func (s *Store) Load(ctx context.Context) {
 		s.Doubt()
 	}
 	s.mu.Lock()
-	items := s.listed
-	s.listed, s.loaded = nil, complete
+	s.loaded = complete
 	s.mu.Unlock()
-	s.segments.DropUnlisted(items)
+	if itemsErr == nil {
+		if l := s.listed.Swap(nil); l != nil {
+			s.segments.DropUnlisted(l.entries)
+		}
+	}
 }
 
 // indexFiles adds files to the index. It deletes those whose bodies are items, which a rollback or a crash in [Store.moveToFile] leaves.
