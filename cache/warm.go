@@ -104,6 +104,7 @@ type prefetchIndex struct {
 // A keptCopy describes the last entry that memory held of a name.
 type keptCopy struct {
 	size      uint32 // 0: it had no record
+	vanishing uint32 // the healthy instances that the record keeps while the registry's answers are empty
 	healthy   int    // instances; 0 while the registry's answers are empty
 	tags      []string
 	asOf      registry.Position
@@ -137,6 +138,8 @@ func (ix *prefetchIndex) note(u *upstream, e *entry, now time.Duration) {
 	}
 	if e.empties == 0 {
 		c.healthy = e.rec.Healthy()
+	} else {
+		c.vanishing = uint32(e.rec.Healthy())
 	}
 	if old.size > 0 && swings(old.healthy, c.healthy) {
 		ix.swung.send()

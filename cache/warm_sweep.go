@@ -713,6 +713,20 @@ func (s *sweeper) unseenLoss(u *upstream) int {
 	return int(max(e.share, 0) * float64(healthy))
 }
 
+// vanishing returns the healthy instances that only the grace for empty answers keeps, if a sample has shown a loss.
+// The estimate leaves out the sample itself, which is most of a small registry.
+func (w *warmSet) vanishing() (instances int) {
+	if w.estimate.Load() == nil {
+		return 0
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, kept := range w.copies {
+		instances += int(kept.vanishing)
+	}
+	return instances
+}
+
 // Unconfirmed returns how many services of a registry have spare copies, which may be outdated, and
 // how many of the healthy instances in these copies are gone by the last sample.
 func (c *Cache) Unconfirmed(registryName string) (services, lost int) {
@@ -723,5 +737,5 @@ func (c *Cache) Unconfirmed(registryName string) (services, lost int) {
 	if n := u.warm.census.Load(); n != nil {
 		services = n.spare
 	}
-	return services, c.sweeper.unseenLoss(u)
+	return services, c.sweeper.unseenLoss(u) + u.warm.vanishing()
 }

@@ -54,6 +54,21 @@ func TestASampleFindsTheCollapseOfUnusedServicesAndItsEnd(t *testing.T) {
 	}
 }
 
+func TestASampleCountsServicesThatVanishBeforeTheirGraceIsOver(t *testing.T) {
+	for _, names := range []int{20, 60, 300} {
+		spotChecked(t, watchesEach, names, func(c *cache.Cache, f *registrytest.Fake) {
+			for i := range names {
+				f.Put(nth(i))
+			}
+			for _, pause := range []time.Duration{25 * time.Second, time.Minute} {
+				if time.Sleep(pause); healthyIn(c) != 0 {
+					t.Errorf("after %s more, %d of %d instances count as healthy", pause, healthyIn(c), names)
+				}
+			}
+		})
+	}
+}
+
 func TestASampleAddsNoLossToCopiesThatShowTheirs(t *testing.T) {
 	const names = 300
 	spotChecked(t, onlyLists, names, func(c *cache.Cache, f *registrytest.Fake) {
