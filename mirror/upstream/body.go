@@ -65,6 +65,18 @@ func (b *body) Read(p []byte) (n int, err error) {
 	return n, b.err
 }
 
+// peek returns the next n bytes, or all that are left. The body still has them.
+func (b *body) peek(n int64) ([]byte, error) {
+	if from, ok := b.from.(outbound.Filler); ok && n < outbound.MostAhead { // chunks that were read could only go on as a download
+		if start, ok := from.PeekChunks(n, gathering); ok {
+			return start, nil
+		}
+	}
+	start, err := io.ReadAll(io.LimitReader(b, n))
+	b.peeked = slices.Concat(start, b.peeked)
+	return start, err
+}
+
 func (b *body) canFill() bool {
 	_, can := b.from.(outbound.Filler)
 	return can || b.from == http.NoBody
@@ -83,6 +95,19 @@ func (b *body) fill(document []byte, timeout time.Duration) (whole bool) {
 	}
 	b.Close()
 	return true
+}
+
+// chunks is like fill for a body of unknown length, which may have at most so many bytes.
+func (b *body) chunks(most int64, timeout time.Duration) (document []byte, whole bool) {
+	if from, ok := b.from.(outbound.Filler); ok && b.err == nil {
+		document, whole = from.Chunks(most, timeout)
+	} else if whole = b.err == io.EOF && int64(len(b.peeked)) <= most; whole { // a peek has reached the end
+		document = append(make([]byte, 0, len(b.peeked)), b.peeked...)
+	}
+	if whole {
+		b.Close()
+	}
+	return document, whole
 }
 
 func (b *body) Close() error {
@@ -145,8 +170,8 @@ func peekStart(resp *http.Response, most int64) (plain []byte, whole bool) {
 	plain, whole = outbound.Arrived(resp.Body)
 	var err error
 	if b, ok := resp.Body.(*body); ok { // see [Source.accept]
-		plain, err = io.ReadAll(io.LimitReader(b, most+1))
-		b.peeked, whole = slices.Concat(plain, b.peeked), err == nil && int64(len(plain)) <= most
+		plain, err = b.peek(most + 1)
+		whole = err == nil && int64(len(plain)) <= most
 	}
 	if packed {
 		var z io.Reader

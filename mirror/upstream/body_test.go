@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
@@ -211,5 +212,39 @@ func TestAShortBodyIsADownloadIfItIsSlowOrLacksMemory(t *testing.T) {
 		if id == "" && !store.TakeMemory(length) {
 			t.Errorf("%s: the body has kept its part of the budget", name)
 		}
+	}
+}
+
+func TestAChunkedPageIsStoredOnlyWithItsLastByte(t *testing.T) {
+	const chunks = "2\r\nab\r\n3\r\ncde\r\n0\r\n\r\n"
+	r := newRig(t, nil)
+	for at := range len(chunks) + 1 {
+		r.answerRaw("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: text/html\r\nTransfer-Encoding: chunked\r\n\r\n" + chunks[:at])
+		switch got := r.lookup("a#", "", nil); {
+		case at < len(chunks) && got.err == nil:
+			t.Errorf("a cut after %q: %+v", chunks[:at], got.head)
+		case at == len(chunks) && (got.err != nil || string(got.rec.Document) != "abcde" || cap(got.rec.Document) != len("abcde")):
+			t.Errorf("the whole page: %+v", got)
+		}
+	}
+}
+
+func TestAChunkedPageNeedsNoDownload(t *testing.T) {
+	page := strings.Repeat("0123456789", 3000)
+	for _, header := range []string{"Cache-Control: max-age=60", `Cache-Control: max-age=60|Etag: "1"`, "Cache-Control: no-store"} { // two of them have their beginning examined
+		r := newRig(t, func(o *mirror.Options) {
+			o.Contents = []mirror.ContentRule{{Path: "/simple/*", Kind: mirror.ContentIndex}}
+		})
+		r.answer(200, "Content-Type: text/html|"+header, page)
+		store := bodies.New(bodies.Options{})
+		store.Close() // it begins no download
+		testkit.Eventually(t, "a page that comes in time, with "+header, func() error {
+			ctx, _ := r.options.NewTicket(bodies.With(t.Context(), store), "simple/a/#", nil)
+			rec, err := r.Lookup(ctx, "simple/a/#", nil)
+			if err == nil && string(rec.Document) != page {
+				t.Fatalf("%s: got %d bytes", header, len(rec.Document))
+			}
+			return err
+		})
 	}
 }

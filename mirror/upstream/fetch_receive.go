@@ -47,9 +47,9 @@ func (f *fetch) receive(ctx context.Context, resp *http.Response, fresh bool) (c
 	}
 	began, timeout := time.Now(), f.gathering(unframed)
 	// The download keeps the other half, so that it does not take what has been read for a sign of life.
-	if document, whole := readShort(store, &in, timeout/2); whole {
+	if document, whole := readShort(store, &in, timeout/2, unframed); whole {
 		if in.Check != nil {
-			return content{document: document}, "", in.Check(io.NewSectionReader(bytes.NewReader(document), 0, in.Length))
+			return content{document: document}, "", in.Check(io.NewSectionReader(bytes.NewReader(document), 0, int64(len(document))))
 		}
 		return content{document: document}, "", nil
 	}
@@ -99,12 +99,15 @@ func (f *fetch) gathering(unframed bool) time.Duration {
 	return gathering
 }
 
-// readShort reads a body of known length straight into its document, if memory may hold that. Most bodies come
+// readShort reads a body of known length or in chunks straight into its document, if memory may hold that. Most bodies come
 // at once, and need no download. If it is not whole in time, the body still has all its bytes.
-func readShort(store *bodies.Store, in *bodies.Incoming, timeout time.Duration) (document []byte, whole bool) {
+func readShort(store *bodies.Store, in *bodies.Incoming, timeout time.Duration, unframed bool) (document []byte, whole bool) {
 	b, ok := in.Body.(*body)
 	if !ok {
 		return outbound.Arrived(in.Body)
+	}
+	if in.Length < 0 && !unframed { // until its end, such a body has only a buffer of its connection, which needs no budget
+		return b.chunks(min(cmp.Or(in.Most, bodies.Tiny), bodies.Tiny), timeout)
 	}
 	if !b.canFill() || in.Length < 0 || in.Length > in.InMemory || !store.TakeMemory(in.Length) {
 		return nil, false

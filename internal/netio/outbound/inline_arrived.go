@@ -36,4 +36,9 @@ func Arrived(body io.Reader) ([]byte, bool) {
 type Filler interface {
 	// Fill reads until p is full or the timeout is over. The body goes on after these bytes, be it with an error.
 	Fill(p []byte, timeout time.Duration) int
+	// Chunks returns all of an unread chunked body that ends in time, has at most so many bytes, and fits
+	// into [MostAhead]. Any other body still has all its bytes, and its error. The document has no spare capacity.
+	Chunks(most int64, timeout time.Duration) (document []byte, whole bool)
+	// PeekChunks returns the first n bytes of an unread chunked body, or all of a shorter one, if they come in time. The body stays unread.
+	PeekChunks(n int64, timeout time.Duration) (start []byte, ok bool)
 }

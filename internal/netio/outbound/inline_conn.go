@@ -20,6 +20,7 @@ type inlineConn struct {
 	of        *Inline
 	drops     int // of the transport, before the dial
 	socket    *inlineSocket
+	ahead     aheadReader
 	head      io.LimitedReader // bounds the heads of a response
 	in        *bufio.Reader
 	parser    responseParser
@@ -48,7 +49,7 @@ func (t *Inline) dial(ctx context.Context, drops int) (*inlineConn, error) {
 		c.close()
 		return nil, err
 	}
-	c.wire, c.head.R, c.in = wire, wire, bufio.NewReader(&c.head)
+	c.wire, c.ahead.from, c.head.R, c.in = wire, wire, &c.ahead, bufio.NewReader(&c.head)
 	c.step, c.abort = c.sendIfSilent, c.close
 	return c, nil
 }

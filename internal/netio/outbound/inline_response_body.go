@@ -28,9 +28,11 @@ func (*sizedBody) Close() error { return nil }
 type chunkedBody struct {
 	chunks io.Reader
 	in     *bufio.Reader
+	begun  bool // in may no longer be at the first chunk
 }
 
 func (b *chunkedBody) Read(p []byte) (int, error) {
+	b.begun = true
 	n, err := b.chunks.Read(p)
 	if err == io.EOF {
 		if err := skipTrailers(b.in); err != nil {
