@@ -12,8 +12,8 @@ import (
 // read at a time is a try, which goes on waiting when ctx has ended, as a fetch does. It keeps the silence from
 // lapsing, and ends it if the origin is back but slow. So no client has to wait long again to find that out.
 func (c *conn) sendOrTry(ctx context.Context, r mirror.Passed) (*outbound.Reply, error) {
-	s, meter, now := c.server, c.setup.cache.Silence(c.setup.Name), c.setup.cache.Time
-	mayTry := r.Body == nil && ctx.Err() == nil && meter.Length(now()) >= silence.DefaultTimeout
+	s, meter, clock := c.server, c.setup.cache.Silence(c.setup.Name), c.setup.cache
+	mayTry := r.Body == nil && ctx.Err() == nil && meter.Length(clock.Time()) >= silence.DefaultTimeout
 	if !mayTry || !s.silence.passing.CompareAndSwap(false, true) {
 		return c.sendToOrigin(ctx, r)
 	}
@@ -26,12 +26,12 @@ func (c *conn) sendOrTry(ctx context.Context, r mirror.Passed) (*outbound.Reply,
 	results := make(chan result)
 	trying, end := context.WithCancel(s.base)
 	try := func() {
-		call := meter.Begin(now())
+		call := meter.Begin(clock.Time())
 		resp, err := apart.sendToOrigin(trying, r)
 		if err == nil {
-			meter.Heard(now())
+			meter.Heard(clock.Time())
 		}
-		meter.Unanswered(now(), call) // after an answer, this changes nothing
+		meter.Unanswered(clock.Time(), call) // after an answer, this changes nothing
 		s.silence.passing.Store(false)
 		select {
 		case results <- result{resp, err}:

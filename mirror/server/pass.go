@@ -42,7 +42,14 @@ func (c *conn) pass(why mirror.Reason) error {
 	return nil
 }
 
-func bypassed(why mirror.Reason) string { return "edgecache; fwd=bypass; detail=" + string(why) }
+// bypassed does not allocate for the pages of users.
+func bypassed(why mirror.Reason) string {
+	const status = "edgecache; fwd=bypass; detail="
+	if why == reasonCredentials {
+		return status + string(reasonCredentials)
+	}
+	return status + string(why)
+}
 
 // beginUpload makes the body readable, if there is one. The caller must call endUpload.
 func (c *conn) beginUpload() error {
@@ -95,8 +102,11 @@ func (c *conn) sendToOrigin(ctx context.Context, r mirror.Passed) (*outbound.Rep
 // transport may still use them when the connection has gone on to another request.
 func (c *conn) passed() mirror.Passed {
 	r := &c.request
-	whole := mirror.Passed{Method: strings.Clone(r.method), Target: strings.Clone(r.target), Fields: r.fields.Clone(),
+	whole := mirror.Passed{Method: http.MethodGet, Target: strings.Clone(r.target), Fields: r.fields.Clone(),
 		Client: c.guest.ClientIP().String(), Token: c.guest.ClientToken(), Length: r.length, WebSocket: r.opensWebSocket(), Reads: c.queries()}
+	if r.method != whole.Method {
+		whole.Method = strings.Clone(r.method)
+	}
 	if c.upload != nil {
 		whole.Body = c.upload
 	}
