@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
 	"io"
 	"sync/atomic"
@@ -131,7 +132,7 @@ func newFinder(db *pebble.DB) (finder, error) {
 }
 
 func (f finder) has(key []byte) (bool, error) {
-	there := f.it.SeekPrefixGE(key)
+	there := f.it.Valid() && bytes.Equal(f.it.Key(), key) || f.it.SeekPrefixGE(key) // the sweep reads an entry twice in a row
 	return there, f.it.Error()
 }
 

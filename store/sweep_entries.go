@@ -107,7 +107,7 @@ func (s *Store) plan(d *directory, w *walk) (st *step, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
-	find, err := newFinder(d.db) // after the index, so that it has all entries that are listed
+	find, err := newFinders(d.db) // after the index, so that it has all entries that are listed
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +147,7 @@ func (s *Store) plan(d *directory, w *walk) (st *step, err error) {
 
 // planEntry decides on one entry of a list, and reports whether it stays there. The mark of a
 // deleted entry stays, because a write of an older entry may be under way. sweepMarks deletes it later.
-func (s *Store) planEntry(find finder, w *walk, st *step, x expiry) (stays bool, err error) {
+func (s *Store) planEntry(find getter, w *walk, st *step, x expiry) (stays bool, err error) {
 	if w.only != nil && !w.only(x.key) {
 		st.listed = append(st.listed, x)
 		return true, nil
@@ -195,14 +195,14 @@ type version struct {
 }
 
 func readVersion(db getter, seed maphash.Seed, k registry.Key) (v version, err error) {
-	key := appendKey(nil, familyEntry, k)
+	key := appendKey(make([]byte, 0, 64), familyEntry, k)
 	found, err := get(db, key, func(value []byte) error {
 		v.bytes, v.sum = len(key)+len(value), maphash.Bytes(seed, value)
 		_, _, _, v.expires = readStored(value)
 		return nil
 	})
 	if found && err == nil {
-		_, err = get(db, appendKey(nil, familyConfirmed, k), func(value []byte) error {
+		_, err = get(db, appendKey(key[:0], familyConfirmed, k), func(value []byte) error {
 			v.sum ^= maphash.Bytes(seed, value)
 			return nil
 		})
@@ -211,10 +211,15 @@ func readVersion(db getter, seed maphash.Seed, k registry.Key) (v version, err e
 }
 
 // add runs on the committer's goroutine. It reads all that it needs before it changes the batch.
-func (st *step) add(r *round) error {
+func (st *step) add(r *round) (err error) {
+	find, err := newFinders(r.d.db)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, find.close()) }()
 	values := map[registry.Key][]byte{} // nil: the entry is deleted
 	for _, c := range st.changes {
-		switch v, err := readVersion(r.d.db, st.seed, c.key); {
+		switch v, err := readVersion(find, st.seed, c.key); {
 		case err != nil:
 			return err
 		case v.sum != c.sum: // it was written meanwhile, and is judged again
@@ -223,7 +228,7 @@ func (st *step) add(r *round) error {
 		case c.due == 0:
 			values[c.key] = nil
 		default:
-			e, err := getEntry(r.d.db, c.key)
+			e, err := getEntry(find, c.key)
 			if err != nil {
 				return err
 			}
