@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// idleFor is how long a worker waits for another job.
-const idleFor = time.Second
+// A worker ends after a shift without a job. A timer for each wait would cost more than handing over the job does.
+const shift = 500 * time.Millisecond
 
 // A Pool runs each job at once: a job never waits for a worker.
 type Pool struct {
@@ -35,20 +35,26 @@ func (p *Pool) Go(job func()) {
 
 func (p *Pool) start(first func()) {
 	p.running.Go(func() {
-		job := first
+		first()
 		first = nil // an idle worker must not keep in memory what its job used
-		idle := time.NewTimer(idleFor)
-		defer idle.Stop()
-		for {
-			job()
-			idle.Reset(idleFor)
-			select {
-			case job = <-p.idle:
-			case <-idle.C:
-				return
-			case <-p.quit:
-				return
-			}
+		for p.workShift() {
 		}
 	})
+}
+
+// workShift runs the jobs that come during one shift, and reports whether the worker stays for another.
+func (p *Pool) workShift() (stays bool) {
+	over := make(chan struct{})
+	defer time.AfterFunc(shift, func() { close(over) }).Stop()
+	for {
+		select {
+		case job := <-p.idle:
+			job()
+			stays = true
+		case <-over:
+			return stays
+		case <-p.quit:
+			return false
+		}
+	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/edgecache/edgecache/internal/base/workers"
 )
 
-func TestJobsRunAtOnceAndTheirWorkersStayForASecond(t *testing.T) {
+func TestJobsRunAtOnceAndTheirWorkersStayWhileJobsCome(t *testing.T) {
 	for _, quits := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			var running sync.WaitGroup
@@ -24,6 +24,8 @@ func TestJobsRunAtOnceAndTheirWorkersStayForASecond(t *testing.T) {
 				t.Errorf("%d of 100 jobs have begun", begun.Load())
 			}
 			close(end)
+			synctest.Wait()
+			p.Go(func() {}) // this worker stays for a second shift
 			ended, want := time.Now(), time.Second
 			if quits {
 				close(quit)
