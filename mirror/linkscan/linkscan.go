@@ -85,6 +85,9 @@ func Scan(ctx context.Context, index io.Reader, anyKey bool, yield func(link str
 // The index may be cut short, so no parser could read it.
 func fileLinks(index []byte, keys []Key) iter.Seq2[string, Key] {
 	return func(yield func(string, Key) bool) {
+		if !bytes.Contains(index, []byte("//")) && !bytes.Contains(index, []byte(`\/`)) { // this spares a search for each key
+			return
+		}
 		for _, key := range keys {
 			for rest := unsafe.String(unsafe.SliceData(index), len(index)); ; {
 				_, rest, _ = strings.Cut(rest, key.text)
