@@ -74,6 +74,9 @@ func FileID(key registry.Key, document []byte) string {
 	return DocumentID(registry.Key{Registry: key.Registry + "\x00\x00", Name: key.Name}, checksum)
 }
 
+// IsNamedByContent reports whether the [FileID] of a document of this length is its [ContentID].
+func IsNamedByContent(length int64) bool { return length >= leastHashed }
+
 // IDsOf returns [FileID] and [ContentID].
 func IDsOf(key registry.Key, document []byte) (file, content string) {
 	if file = FileID(key, document); len(document) >= leastHashed {
