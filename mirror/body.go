@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,7 +21,9 @@ type Body struct {
 // It has the status only beside the reference, and a reason, because disks and nodes
 // of 0.8 have such records in that form.
 func WithBody(rec *registry.Record, b Body) *registry.Record {
-	return withMetadata(rec, withContent(slices.Clone(rec.Metadata), bodyKey, fmt.Sprint(Status(rec), " ", b.ID, " ", b.Length)), nil)
+	meta := append(make(registry.Metadata, 0, len(rec.Metadata)+1), rec.Metadata...) // with room for the reason
+	reference := statusText(Status(rec)) + " " + b.ID + " " + strconv.FormatInt(b.Length, 10)
+	return withMetadata(rec, withContent(meta, bodyKey, reference), nil)
 }
 
 // WithDocument is the reverse of [WithBody].

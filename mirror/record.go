@@ -127,7 +127,11 @@ func Status(rec *registry.Record) int {
 // IsConfidential reports whether a record has a response that the origin calls private.
 func IsConfidential(rec *registry.Record) bool {
 	directives, _ := rec.Metadata.Get("Cache-Control")
-	return headers.ParseCacheControl(strings.Split(directives, "\n")).Private
+	var said headers.CacheControl
+	for line := range strings.SplitSeq(directives, "\n") {
+		said.Add(line)
+	}
+	return said.Private
 }
 
 // IsNegative reports whether a record is a marker, or a response without content.

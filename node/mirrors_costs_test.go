@@ -74,8 +74,8 @@ func TestTheAllocationsOfAMissAreBounded(t *testing.T) {
 		most       float64
 	}{
 		{"short", "", 1000, 86},
-		{"page", "", 30_000, 100},
-		{"site", "profile: site, ", 30_000, 122},
+		{"page", "", 30_000, 96},
+		{"site", "profile: site, ", 30_000, 117},
 	} {
 		t.Run(miss.name, func(t *testing.T) {
 			n := openFleetNode(t, "edge", fmt.Sprintf("http: {listen: \"127.0.0.1:0\", drain: 0s}\n"+
