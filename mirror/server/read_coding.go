@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -36,7 +37,8 @@ func (c *conn) lookUpPlain(packed found) found {
 		if !plain.final {
 			plain = c.fetch()
 		}
-		if plain.err == nil && (!c.request.fields.AcceptsGzip() || c.setup.headOf(plain.Record).Gzip) {
+		works := plain.err == nil && !mirror.IsFailure(mirror.Status(plain.Record)) // a failure may have a lifetime
+		if works && (!c.request.fields.AcceptsGzip() || c.setup.headOf(plain.Record).Gzip) {
 			packed.discard()
 			return plain
 		}

@@ -27,6 +27,7 @@ func packing(down *atomic.Bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		switch control := "Cache-Control: " + r.URL.RawQuery; {
 		case down.Load():
+			w.Header().Set("Cache-Control", r.URL.RawQuery) // as a server that adds it to all responses
 			w.WriteHeader(http.StatusServiceUnavailable)
 		case r.URL.Path == "/cut":
 			answers(packed[:len(packed)-4], control, "Content-Encoding: gzip")(w, r)
