@@ -2,7 +2,6 @@ package segment
 
 import (
 	"errors"
-	"io"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -15,7 +14,7 @@ func writeAt(file *os.File, offset int64, first, second []byte) error {
 	return pagecache.Control(file, func(fd int) error {
 		n, err := unix.Pwritev(fd, [][]byte{first, second}, offset)
 		if err == nil && n < len(first)+len(second) {
-			err = io.ErrShortWrite
+			err = unix.ENOSPC // a file on a disk takes fewer bytes only for lack of room
 		}
 		return os.NewSyscallError("pwritev", err)
 	})
