@@ -209,6 +209,7 @@ func (fs *fills) runFlight(ctx context.Context, f *flight, h holding) {
 
 	h, ended := fs.readDisk(ctx, f, h)
 	if !ended {
+		h.unsearched = !h.known && f.disk == diskLate
 		r, asOf := fs.fetchMetered(ctx, f, h)
 		r.searched = f.disk == diskNothing
 		f.out = f.up.mode.store(ctx, f, h, r, asOf)
@@ -415,6 +416,7 @@ var mustFetch = new(entry)
 type holding struct {
 	known       bool             // memory held an answer, and not only a failure
 	have        *registry.Record // the record that the registry may confirm; nil: none
+	unsearched  bool             // the disk may have one, and has not said so in time
 	invalidated registry.Mode
 	age         time.Duration
 	forClient   bool // a client waits for the flight

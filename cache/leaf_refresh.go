@@ -203,7 +203,7 @@ func (c *Cache) Pushed(a ask.Answer) {
 		return
 	}
 	var out outcome
-	r = r.unlessCut(u, c.mem.peek(a.Key).record())
+	r = r.unlessCut(u, c.holdingOf(a.Key))
 	usable := r.err == nil && !u.lacksBody(r.rec) // a body crosses the link only if a client wants it
 	c.order.Lock()
 	held := c.mem.peek(a.Key)

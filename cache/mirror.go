@@ -186,7 +186,7 @@ func (m *mirrorMode) fetch(ctx context.Context, f *flight, h holding) (r reply, 
 	} else {
 		r, asOf = m.route.fetch(ctx, f, h)
 	}
-	if r = r.unlessCut(f.up, h.have); r.copied && r.rec != nil && f.offer == nil { // see also httpLookup.fetchFromPeer
+	if r = r.unlessCut(f.up, h); r.copied && r.rec != nil && f.offer == nil { // see also httpLookup.fetchFromPeer
 		r.surplus = m.replicator.lacksRoomFor(r.rec)
 	}
 	download, err := m.holdBody(ctx, f.up, r.record(h.have), &r)
@@ -321,7 +321,7 @@ func (m *mirrorMode) beginReceiving(f *flight, r reply, asOf registry.Position, 
 // storeWhenWhole takes the second step of a flight.
 func (m *mirrorMode) storeWhenWhole(f *flight, h holding, r reply, asOf registry.Position, download *bodies.Download) outcome {
 	defer download.Release()
-	r = m.awaitBody(m.ctx, f.up, r, h.have, download)
+	r = m.awaitBody(m.ctx, f.up, r, h, download)
 	out := m.storeReply(f, r, h.have, asOf, m.storeLocked)
 	if m.disk != nil && !out.stored {
 		m.disk.orphanUnless(r.rec, nil)

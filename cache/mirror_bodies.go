@@ -78,8 +78,8 @@ func (ms *mirrors) hasRoomFor(rec *registry.Record) bool {
 }
 
 // awaitBody returns what is left to store of a reply when its download is done.
-func (ms *mirrors) awaitBody(ctx context.Context, u *upstream, r reply, have *registry.Record, download *bodies.Download) reply {
-	rec := r.record(have)
+func (ms *mirrors) awaitBody(ctx context.Context, u *upstream, r reply, h holding, download *bodies.Download) reply {
+	rec := r.record(h.have)
 	switch document, err := download.Wait(ctx); {
 	case errors.Is(err, bodies.ErrTooLarge) && !r.copied:
 		r.rec, r.unchanged = mirror.HitForPass(rec.Key.Name, mirror.ReasonSize), false
@@ -89,17 +89,28 @@ func (ms *mirrors) awaitBody(ctx context.Context, u *upstream, r reply, have *re
 		r.rec, r.unchanged = withDocument(rec, document), false
 		r.hash = r.rec.Hash()
 	}
-	return r.unlessCut(u, have)
+	return r.unlessCut(u, h)
 }
 
-var errCutCopy = errors.New("the body of another node's copy ends in the middle")
+var errCut = errors.New("the packed body ends in the middle")
 
-// unlessCut returns a failure in place of a copy that must not replace held, see [mirror.IsCutSuccessor].
-func (r *reply) unlessCut(u *upstream, held *registry.Record) reply {
-	if r.copied && u.can.Exact && mirror.IsCutSuccessor(r.rec, held) {
-		return r.broken(u, errCutCopy, r.received)
+// unlessCut returns a failure in place of a page that was taken for a new one, and would replace a body. Its sender has
+// known nothing of what this node holds, and the source nothing of what only the disk has.
+func (r *reply) unlessCut(u *upstream, h holding) reply {
+	if u.can.Exact && (r.copied && mirror.IsCutSuccessor(r.rec, h.have) || h.unsearched && mirror.IsCutPage(r.rec)) {
+		return r.broken(u, errCut, r.received)
 	}
 	return *r
+}
+
+// holdingOf returns what a copy would replace that has come without a flight.
+func (c *Cache) holdingOf(key registry.Key) holding {
+	if e := c.mem.peek(key); e.known() || c.disk == nil {
+		return holding{have: e.record()}
+	}
+	c.order.Lock()
+	defer c.order.Unlock()
+	return holding{unsearched: c.disk.findLocked(key) != nil || !c.disk.lacksLocked(key)}
 }
 
 func unsealed(rec *registry.Record) *registry.Record { return mirror.WithBody(rec, mirror.BodyOf(rec)) }

@@ -14,13 +14,32 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// The sender has taken the page for a new one, and so has not unpacked it.
-func TestACopyWithCutGzipReplacesNoBody(t *testing.T) {
+func wholeAndCutGzip() (whole, cut string) {
 	var packed bytes.Buffer
 	z := gzip.NewWriter(&packed)
 	io.WriteString(z, strings.Repeat("two", 50))
 	z.Close()
-	whole, cut := packed.String(), string(binary.LittleEndian.AppendUint32(packed.Bytes()[:10:10], 32))
+	return packed.String(), string(binary.LittleEndian.AppendUint32(packed.Bytes()[:10:10], 32))
+}
+
+func TestCutGzipReplacesNoBodyThatASlowDiskHas(t *testing.T) {
+	whole, cut := wholeAndCutGzip()
+	for next, want := range map[string]string{whole: whole, cut: "one"} {
+		withBusyDisk(t, func(t *testing.T, c *cache.Cache, s *testStore, o *httpOrigin) {
+			o.has(next)
+			time.AfterFunc(time.Second, s.stop("get"))
+			response(t.Context(), c, request("1#"))
+			time.Sleep(2 * time.Second)
+			if got := string(c.InMemory(registry.Key{Registry: "m", Name: "1#"}).Document); got != want {
+				t.Errorf("the node holds %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+// The sender has taken the page for a new one, and so has not unpacked it.
+func TestACopyWithCutGzipReplacesNoBody(t *testing.T) {
+	whole, cut := wholeAndCutGzip()
 	key := registry.Key{Registry: "m", Name: page}
 	ways := map[string]func(t *testing.T, sender *cache.Cache) (receiver *cache.Cache, send func()){
 		"a leaf asks": func(t *testing.T, parent *cache.Cache) (*cache.Cache, func()) {

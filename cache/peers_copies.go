@@ -218,7 +218,7 @@ func (c *Cache) Offer(cp registry.Copy, source string, asOf registry.Position) {
 		return
 	}
 	r := c.peers.replyFromCopy(u, cp)
-	if r = r.unlessCut(u, c.mem.peek(cp.Key).record()); r.err != nil {
+	if r = r.unlessCut(u, c.holdingOf(cp.Key)); r.err != nil {
 		return
 	}
 	if u.can.Exact && mirror.Displaces(r.rec, c.mem.peek(cp.Key).record()) { // without a request, neither has another name

@@ -272,7 +272,7 @@ func (t *taking) keep(ctx context.Context, cp registry.Copy, asOf registry.Posit
 			return placement.Later
 		}
 		defer download.Release()
-		r = t.awaitBody(ctx, u, r, nil, download)
+		r = t.awaitBody(ctx, u, r, holding{}, download)
 	}
 	if t.key != o.Key { // the sender lacks this name, and so is no better replica for it
 		r.from = ""
@@ -338,7 +338,7 @@ func (t *taking) download(ctx context.Context, r *reply) (*bodies.Download, erro
 func (t *taking) store(ctx context.Context, r reply, asOf registry.Position) placement.Reply {
 	u, found := t.up, t.find(t.up, t.key, nil) // a later answer may have reached the disk since the call came
 	lostBody := u.lacksBody(found.record())
-	if r = r.unlessCut(u, found.record()); r.err != nil && r.err.Err == errCutCopy {
+	if r = r.unlessCut(u, holding{have: found.record()}); r.err != nil && r.err.Err == errCut {
 		return placement.Declined
 	}
 	t.order.Lock()

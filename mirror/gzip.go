@@ -68,7 +68,12 @@ func IsResponse(rec *registry.Record) bool { return rec != nil && Status(rec) !=
 // IsCutSuccessor reports whether a copy from another node would replace the body of held with gzip that ends
 // too early. That node may have held nothing, and so not have unpacked it. Both may be nil.
 func IsCutSuccessor(rec, held *registry.Record) bool {
-	if rec == nil || !IsResponse(held) || bytes.Equal(rec.Document, held.Document) {
+	return rec != nil && IsResponse(held) && !bytes.Equal(rec.Document, held.Document) && IsCutPage(rec)
+}
+
+// IsCutPage reports whether a record has gzip that seems whole, and ends too early. rec may be nil.
+func IsCutPage(rec *registry.Record) bool {
+	if rec == nil {
 		return false
 	}
 	if coding, _ := rec.Metadata.Get("Content-Encoding"); !isGzip([]string{coding}) {
