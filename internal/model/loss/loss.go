@@ -1,5 +1,6 @@
-// Package loss decides whether a new version of a plugin loses too much of what the
-// running version answers.
+// Package loss decides whether a change of a plugin, be it of its module or its settings, takes too
+// much from clients. [Compare] says what they lose of one name, a [Tally] adds that up, and a [Limit]
+// gives the verdict.
 package loss
 
 import (
@@ -36,8 +37,16 @@ func Parse(text string) (Limit, error) {
 // IsSet reports whether somebody has chosen the limit.
 func (l Limit) IsSet() bool { return l.set }
 
-// Refusal describes the worst loss of a version that is above the limit, or returns "".
+// Refusal is [Limit.Exceeded] as a sentence about the trial of a version.
 func (l Limit) Refusal(version string, losses []registry.PluginLoss) string {
+	if loses := l.Exceeded(losses); loses != "" {
+		return fmt.Sprintf("in its trial, the new version (%s) %s", version, loses)
+	}
+	return ""
+}
+
+// Exceeded describes the worst loss that is above the limit, beginning with "loses", or returns "".
+func (l Limit) Exceeded(losses []registry.PluginLoss) string {
 	if !l.set {
 		l.percent = Default
 	}
@@ -51,8 +60,8 @@ func (l Limit) Refusal(version string, losses []registry.PluginLoss) string {
 	if worst.Lost == 0 {
 		return ""
 	}
-	return fmt.Sprintf("in its trial, the new version (%s) loses %d of %d %s that the running one answers: %s; that is %g%%, and the limit is %g%%",
-		version, worst.Lost, worst.Of, worst.What, worst.Examples, math.Ceil(10*percent(worst))/10, l.percent)
+	return fmt.Sprintf("loses %d of %d %s that the running one answers: %s; that is %g%%, and the limit is %g%%",
+		worst.Lost, worst.Of, worst.What, worst.Examples, math.Ceil(10*percent(worst))/10, l.percent)
 }
 
 func percent(l registry.PluginLoss) float64 { return float64(100*l.Lost) / float64(max(l.Of, 1)) }
