@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctor"
+	"github.com/edgecache/edgecache/internal/base/sysmem"
 )
 
 const (
@@ -52,8 +52,8 @@ type memoryLimit struct {
 // heedMemoryLimit keeps Go's limit up to date until stop. The variable GOMEMLIMIT wins.
 func heedMemoryLimit() *memoryLimit {
 	l := &memoryLimit{off: os.Getenv("GOMEMLIMIT") != "", system: math.MaxInt64}
-	if most := doctor.MemoryLimit(); most > 0 {
-		l.system = most / 100 * heapPercent
+	if most, known := sysmem.Limit(os.DirFS("/")); known {
+		l.system = most.Bytes / 100 * heapPercent
 	}
 	l.follow()
 	return l

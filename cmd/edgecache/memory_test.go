@@ -2,12 +2,13 @@ package main
 
 import (
 	"math"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"testing"
 	"time"
 
-	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/doctor"
+	"github.com/edgecache/edgecache/internal/base/sysmem"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -16,11 +17,12 @@ func TestServeCollectsGarbageBeforeTheMemoryEnds(t *testing.T) {
 		t.Skip("this system does not tell how much memory a process may use")
 	}
 	config := testkit.Files(t, "edgecache.yaml", twoPorts+"registries: [{name: files, type: file, path: DIR/web.yaml}]\n", "web.yaml", webFile)
+	most, _ := sysmem.Limit(os.DirFS("/"))
 	for _, row := range []struct {
 		variable, percent string
 		below             uint64
 	}{
-		{"", "100", doctor.MemoryLimit()},
+		{"", "100", most.Bytes},
 		{"off", "", math.MaxInt64 + 1}, // Go itself has read the variable
 	} {
 		t.Run("GOMEMLIMIT="+row.variable, func(t *testing.T) {
@@ -43,8 +45,8 @@ func TestGoKeepsToTheBudgetOfCacheMemory(t *testing.T) {
 	startServe(t, "--config", testkit.Files(t, "edgecache.yaml",
 		twoPorts+"cache: {memory: 1GiB}\nregistries: [{name: files, type: file, path: DIR/web.yaml}]\n", "web.yaml", webFile))
 	want := int64(2<<30 + baseMemory)
-	if most := doctor.MemoryLimit(); most > 0 {
-		want = min(want, int64(most/100*heapPercent))
+	if most, known := sysmem.Limit(os.DirFS("/")); known {
+		want = min(want, int64(most.Bytes/100*heapPercent))
 	}
 	for _, when := range []string{"at the start", "after a collection"} {
 		testkit.Until(t, "Go has its limit "+when, func() bool {

@@ -1,6 +1,11 @@
 package doctor
 
-import "fmt"
+import (
+	"fmt"
+	"os"
+
+	"github.com/edgecache/edgecache/internal/base/sysmem"
+)
 
 // Limits are what a node's configuration lets it use.
 type Limits struct {
@@ -29,7 +34,8 @@ func (l Limits) Look(n *Notes) {
 			n.Saw("%d open files", files)
 		}
 	}
-	if most, where := memoryLimit(); most > 0 {
+	if m, known := sysmem.Limit(os.DirFS("/")); known {
+		most, where := m.Bytes, m.Where
 		if ownMemory*l.Memory > most {
 			n.Wrong("lower cache.memory to less than half of that, or raise the limit", "cache.memory is %s, and %s has %s for the whole process", size(l.Memory), where, size(most))
 		} else {
@@ -39,14 +45,6 @@ func (l Limits) Look(n *Notes) {
 	if backlog := acceptQueue(); backlog > 0 && backlog < leastBursts && (l.Connections == 0 || l.Connections > leastBursts) {
 		n.Doubt("sysctl -w net.core.somaxconn=4096, and restart the node", "only %d new connections may wait until they are accepted, so a burst of clients loses some", backlog)
 	}
-}
-
-// MemoryLimit returns how many bytes of memory this process may use at most, with
-// the limits of its cgroup and the size of the machine, or 0 if that is
-// not known.
-func MemoryLimit() uint64 {
-	most, _ := memoryLimit()
-	return most
 }
 
 func whose(node Holder) string {

@@ -3,11 +3,8 @@ package doctor
 import (
 	"bytes"
 	"os"
-	"path/filepath"
 	"strconv"
-	"strings"
 
-	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -19,46 +16,6 @@ func openFiles(pid int) (most uint64, known bool) {
 		return 0, false
 	}
 	return limit.Max, true
-}
-
-// memoryLimit returns how many bytes of memory a process started from here may
-// use at most, and what limits it.
-func memoryLimit() (most uint64, where string) {
-	if proc, err := procfs.NewDefaultFS(); err == nil {
-		if info, err := proc.Meminfo(); err == nil && info.MemTotal != nil {
-			most, where = *info.MemTotal<<10, "this machine"
-		}
-	}
-	for _, file := range groupFiles() {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			continue
-		}
-		if n, err := strconv.ParseUint(string(bytes.TrimSpace(text)), 10, 64); err == nil && (most == 0 || n < most) { // without a limit, the text is max, or the number is huge
-			most, where = n, "its cgroup"
-		}
-	}
-	return most, where
-}
-
-const groups = "/sys/fs/cgroup"
-
-// groupFiles returns the files that may limit the memory: those of this process's
-// cgroup, of all above it, and that of the older interface.
-func groupFiles() []string {
-	files := []string{groups + "/memory/memory.limit_in_bytes"}
-	text, err := os.ReadFile("/proc/self/cgroup")
-	if err != nil {
-		return files
-	}
-	for line := range strings.Lines(string(text)) {
-		path, ok := strings.CutPrefix(strings.TrimSpace(line), "0::")
-		for at := filepath.Clean("/" + path); ok; at = filepath.Dir(at) {
-			files = append(files, filepath.Join(groups, at, "memory.max"))
-			ok = at != "/"
-		}
-	}
-	return files
 }
 
 // acceptQueue returns how many connections may wait until a process accepts

@@ -15,6 +15,4 @@ func fileSystemOf(string) fileSystem { return fileSystem{} }
 
 func openFiles(int) (most uint64, known bool) { return 0, false }
 
-func memoryLimit() (most uint64, where string) { return 0, "" }
-
 func acceptQueue() int { return 0 }
