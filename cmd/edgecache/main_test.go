@@ -6,6 +6,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/compiler"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -18,7 +19,8 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	if os.Getenv(asProgram) != "" || len(os.Args) > 1 && os.Args[1] == compileCommandName {
+	compiler.ExitIfChild()
+	if os.Getenv(asProgram) != "" {
 		main()
 		return
 	}

@@ -52,7 +52,7 @@ func rootCommand(g *cli.Globals) *cobra.Command {
 	root.SetErr(g.Stderr)
 	root.SetFlagErrorFunc(cli.FlagError)
 	root.AddCommand(initcmd.Command(g), initcmd.TokenCommand(g))
-	root.AddCommand(serveCommand(g), checkCommand(g), doctorcmd.Command(g), pluginCommand(g), compileCommand(), versionCommand(g), auditCommand(g), demoCommand(g))
+	root.AddCommand(serveCommand(g), checkCommand(g), doctorcmd.Command(g), pluginCommand(g), versionCommand(g), auditCommand(g), demoCommand(g))
 	for _, c := range clientCommands(g) {
 		g.ClientFlags(c)
 		root.AddCommand(c)

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/compiler"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/node"
 	"github.com/edgecache/edgecache/node/config"
@@ -62,7 +63,7 @@ func runNode(t testing.TB, text string, change func(*config.Config)) (admin stri
 	if change != nil {
 		change(cfg)
 	}
-	n, err := node.New(cfg, node.Options{Version: version(), Compile: compileInChild})
+	n, err := node.New(cfg, node.Options{Version: version(), Compile: compiler.Compile})
 	if err != nil {
 		t.Fatal(err)
 	}

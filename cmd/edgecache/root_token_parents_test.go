@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/compiler"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/setup"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/node"
@@ -21,7 +22,7 @@ func openBesideOthers(t *testing.T, text string) (admin string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, err := node.New(cfg, node.Options{Version: version(), Compile: compileInChild})
+	n, err := node.New(cfg, node.Options{Version: version(), Compile: compiler.Compile})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/compiler"
 	"github.com/edgecache/edgecache/internal/base/term"
 )
 
@@ -14,7 +15,7 @@ import (
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	out, errs := &term.QuotingWriter{W: stdout}, &term.QuotingWriter{W: stderr}
 	defer func() { _ = errors.Join(out.Flush(), errs.Flush()) }() // nobody is left who could be told of an error
-	root := rootCommand(&cli.Globals{Stdout: out, Stderr: errs, Unquoted: stdout, Version: version(), Compile: compileInChild})
+	root := rootCommand(&cli.Globals{Stdout: out, Stderr: errs, Unquoted: stdout, Version: version(), Compile: compiler.Compile})
 	for _, w := range cli.DroppedValues(root, args) {
 		fmt.Fprintln(errs, "warning:", w)
 	}

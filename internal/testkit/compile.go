@@ -10,18 +10,17 @@ import (
 )
 
 // A Compiler is a guest.Compiler. The tests of that package import this one.
-type Compiler = func(module, cacheDir string, pages uint32) error
+type Compiler = func(module []byte, cacheDir string, pages uint32) error
 
 // CompileOnce remembers the files that a compiler of plugins writes for each module. The engine of
 // scripts takes seconds to compile, and each node of a test has a cache of its own.
 func CompileOnce(compile Compiler) Compiler {
 	var compiled sync.Map
-	return func(module, cacheDir string, pages uint32) error {
-		binary, err := os.ReadFile(module)
-		if err != nil {
-			return err
+	return func(module []byte, cacheDir string, pages uint32) error {
+		if cacheDir == "" {
+			return compile(module, cacheDir, pages)
 		}
-		once, known := compiled.LoadOrStore(fmt.Sprint(sha256.Sum256(binary), pages), sync.OnceValues(func() (fs.FS, error) {
+		once, known := compiled.LoadOrStore(fmt.Sprint(sha256.Sum256(module), pages), sync.OnceValues(func() (fs.FS, error) {
 			if err := compile(module, cacheDir, pages); err != nil {
 				return nil, err
 			}

@@ -130,7 +130,11 @@ func (m *module) readTypes(r *reader) error {
 		}
 		params := r.count()
 		r.take(params)
-		r.take(r.count())
+		results := r.count()
+		r.take(results)
+		if r.err == nil && max(params, results) > maxValues {
+			return fmt.Errorf("type %d has %d parameters and %d results, at most %d of each are expected", len(m.params), params, results, maxValues)
+		}
 		m.params = append(m.params, params)
 	}
 	return nil

@@ -22,21 +22,18 @@ const (
 // function can make the counter wrap around.
 const Most = 1 << 30
 
-// These limit what a module may have. The time to compile a function grows with
-// its basic blocks times its variables, and wazero cannot interrupt that. A
-// module of 74 KB can take 35 s.
+// These limit what a module may have, so that reading and validating it takes time and memory
+// in proportion to its size, and a guest can use little more fuel than it has. They say nothing
+// of what compiling takes, which only a process with limits can bound.
 const (
-	maxBody    = 1 << 20    // bytes of a function
-	maxLocals  = 1_000      // locals of a function, including its parameters
-	maxMutable = 64         // mutable globals, each of which is a variable in each function
-	maxNesting = 10_000     // nested blocks
-	maxFuncs   = 50_000     // functions that are not imported
-	maxLabels  = 10_000     // labels of a br_table
-	maxTable   = 65_536     // elements of a table
-	maxScore   = 250_000    // basic blocks × (locals + mutable globals) of one function
-	maxScores  = 15_000_000 // the same for all functions together
-
-	looked = 2 // how many basic blocks a check adds
+	maxBody    = 1 << 20 // bytes of a function
+	maxLocals  = 1_000   // locals of a function, including its parameters
+	maxValues  = 1_000   // parameters of a type, and its results
+	maxMutable = 64      // mutable globals, each of which is a variable in each function
+	maxNesting = 10_000  // nested blocks
+	maxFuncs   = 50_000  // functions that are not imported
+	maxLabels  = 10_000  // labels of a br_table
+	maxTable   = 65_536  // elements of a table
 )
 
 // A Module is a rewritten module.
@@ -44,7 +41,6 @@ type Module struct {
 	Binary []byte
 	Start  bool // the module exports [Start]
 	Refill bool // the module asks for more fuel, see [RewriteRefilled]
-	Score  int  // basic blocks × variables of all functions, which shows how long compilation takes
 	plain  module
 }
 
@@ -68,7 +64,7 @@ type Import struct{ Module, Name string }
 //   - has a table that may grow beyond 65 536 elements, or more than one memory,
 //   - exports a name that is reserved for the host,
 //   - uses opcodes that WebAssembly 2.0 does not have, or
-//   - would take too long to compile.
+//   - has more functions, or larger ones, than the limits above allow.
 func Rewrite(wasm []byte) (*Module, error) { return RewriteRefilled(wasm, Import{}) }
 
 // RewriteRefilled is like [Rewrite], but the module does not trap. It gets one more
@@ -97,14 +93,13 @@ func RewriteRefilled(wasm []byte, refill Import) (*Module, error) {
 	m.parts[sectionExport] = w.exports()
 	m.parts[sectionCode] = code
 	m.has[sectionGlobal], m.has[sectionExport], m.has[sectionStart] = true, true, false
-	return &Module{Binary: m.join(len(wasm) + len(wasm)/4), plain: plain, Start: m.start >= 0, Refill: m.refills, Score: w.score}, nil
+	return &Module{Binary: m.join(len(wasm) + len(wasm)/4), plain: plain, Start: m.start >= 0, Refill: m.refills}, nil
 }
 
 // A writer writes the code of the rewritten module.
 type writer struct {
 	m        *module
 	get, set []byte // instructions that read and set the counter
-	score    int
 }
 
 func index(op byte, i int) []byte { return appendSize([]byte{op}, i) }
@@ -190,15 +185,6 @@ func (w *writer) function(dst, code []byte, params int) ([]byte, error) {
 	s, first, err := w.m.body(code, params)
 	if err != nil {
 		return nil, err
-	}
-	blocks := s.branches()
-	score := blocks * (s.locals + w.m.mutable)
-	if w.score += score; score > maxScore {
-		return nil, fmt.Errorf("it would take long to compile: %d basic blocks and %d variables; at most %d are expected as their product: split it, or optimize with less inlining",
-			blocks, s.locals+w.m.mutable, maxScore)
-	}
-	if w.score > maxScores {
-		return nil, fmt.Errorf("the module would take long to compile: up to here, basic blocks times variables are more than %d; leave out a large library (in Go, go list -deps names them)", maxScores)
 	}
 	dst = append(dst, code[:first]...)
 	if len(s.lengths) > 0 {

@@ -34,21 +34,9 @@ func repeat(b []byte, n int) []byte { return []byte(strings.Repeat(string(b), n)
 func TestWhatIsRefusedAndWhy(t *testing.T) {
 	empty := []byte{0, 0x0b}
 	name := func(s string) []byte { return append(uleb(uint64(len(s))), s...) }
-	// ifs returns a function with n ifs, each of which adds two basic blocks.
-	ifs := func(n, locals int) []byte {
-		body := append([]byte{1}, append(uleb(uint64(locals)), 0x7f)...)
-		body = append(body, repeat([]byte{0x41, 0, 0x04, 0x40, 0x0b}, n)...)
-		return append(body, 0x0b)
-	}
 	deep := append(append([]byte{0}, repeat([]byte{0x02, 0x40}, 20_000)...), repeat([]byte{0x0b}, 20_001)...)
 	table := append([]byte{0, 0x41, 0, 0x0e}, append(uleb(20_000), repeat([]byte{0}, 20_001)...)...)
 	global := []byte{0x7f, 1, 0x41, 0, 0x0b}
-	// looks returns a function with 990 locals that repeats code, which needs a
-	// check each time. Its basic blocks are charged one by one.
-	looks := func(code []byte) []byte {
-		body := append([]byte{1, 0xde, 0x07, 0x7f}, repeat(code, 200)...)
-		return append(body, 0x0f, 0x03, 0x40, 0x41, 0, 0x0e, 0, 0, 0x0b, 0x0b)
-	}
 	for what, c := range map[string]struct {
 		binary []byte
 		want   string
@@ -68,9 +56,7 @@ func TestWhatIsRefusedAndWhy(t *testing.T) {
 		"mutable globals":   {wasm(empty, map[byte][]byte{6: append(uleb(65), repeat(global, 65)...)}), "65 mutable globals, at most 64"},
 		"locals":            {wasm([]byte{1, 0xe9, 0x07, 0x7f, 0x0b}, nil), "function 0: more than 1000 locals"},
 		"many locals":       {wasm([]byte{2, 0xff, 0xff, 0xff, 0xff, 0x0f, 0x7f, 0xff, 0xff, 0xff, 0xff, 0x0f, 0x7f, 0x0b}, nil), "more than 1000 locals"},
-		"bomb":              {wasm(ifs(5_000, 990), nil), "it would take long to compile: 10001 basic blocks and 991 variables"},
-		"bomb of calls":     {wasm(looks([]byte{0x10, 0}), nil), "basic blocks and 991 variables"},
-		"bomb of lengths":   {wasm(looks([]byte{0x41, 0, 0x41, 0, 0x41, 0, 0xfc, 11, 0}), nil), "basic blocks and 991 variables"},
+		"results":           {wasm(empty, map[byte][]byte{1: vector(append([]byte{0x60, 0}, sized(repeat([]byte{0x7f}, 1001))...))}), "0 parameters and 1001 results"},
 		"nesting":           {wasm(deep, nil), "nested deeper than 10000"},
 		"labels":            {wasm(append(table, 0x0b), nil), "a br_table has 20000 labels"},
 		"threads":           {wasm([]byte{0, 0xfe, 0, 0, 0x0b}, nil), "opcode 0xfe 0xfe is not supported"},
@@ -94,17 +80,6 @@ func TestWhatIsRefusedAndWhy(t *testing.T) {
 		if _, err := fuel.Rewrite(c.binary); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", what, err, c.want)
 		}
-	}
-	many := func(n int) error { // each function has a score of 181 101
-		functions, code := repeat([]byte{0}, n), repeat(sized(ifs(100, 900)), n)
-		_, err := fuel.Rewrite(wasm(nil, map[byte][]byte{3: append(uleb(uint64(n)), functions...), 10: append(uleb(uint64(n)), code...)}))
-		return err
-	}
-	if err := many(50); err != nil {
-		t.Errorf("as much code as a module of Go with net/http: %v", err)
-	}
-	if err := many(90); err == nil || !strings.Contains(err.Error(), "the module would take long") {
-		t.Errorf("many functions of a size that is allowed: %v", err)
 	}
 }
 
@@ -163,8 +138,8 @@ func TestWhatACallCosts(t *testing.T) {
 
 func TestSectionsThatAreMissingAreMade(t *testing.T) {
 	m := mustRewrite(t, wasm([]byte{0, 0x0b}, nil))
-	if m.Start || m.Score != 1 {
-		t.Errorf("start %v, score %d", m.Start, m.Score)
+	if m.Start {
+		t.Error("it has a start function")
 	}
 	i := instantiate(t, newRuntime(t, "interpreter"), m.Binary)
 	if left(i) != 0 {

@@ -27,7 +27,6 @@ type scan struct {
 	calls   []site // a look after each call
 	lengths []site // one before each instruction with a length
 	table   bool   // a br_table sits in a loop
-	leaders int    // how many basic blocks there are
 }
 
 // A control is a function, a block, a loop or an if that has begun and not
@@ -56,7 +55,6 @@ func (m *module) body(code []byte, params int) (s *scan, first int, err error) {
 	s.blocks = append(s.blocks, site{at: first, weight: entry, look: true})
 	s.regions = append(s.regions, site{at: first, weight: entry, look: true})
 	s.open = append(s.open, control{})
-	s.leaders = 1
 	for len(s.open) > 0 && s.err == nil {
 		s.instruction()
 	}
@@ -124,16 +122,6 @@ func (s *scan) sites() []site {
 	return all
 }
 
-// branches returns how many basic blocks the rewritten function will have, as
-// far as the checks that matter add some.
-func (s *scan) branches() int {
-	n := s.leaders + looked*len(s.lengths)
-	if s.table {
-		n += looked * len(s.calls)
-	}
-	return n
-}
-
 // charged reports whether an instruction in misc is charged by its length.
 func charged(index uint32) bool {
 	return index >= miscMemoryInit && index != 9 && index != 13 && index != miscTableSize
@@ -174,7 +162,6 @@ func (s *scan) nest(c control) {
 
 // leader begins a new basic block at the next instruction.
 func (s *scan) leader(look bool) {
-	s.leaders++
 	if last := &s.blocks[len(s.blocks)-1]; last.weight == 0 && !last.look {
 		last.at, last.look = s.at, look
 		return

@@ -22,12 +22,12 @@ import (
 	"github.com/edgecache/edgecache/plugins/fuel"
 )
 
-// A Compiler compiles the rewritten module at a path, whose memory has at most
-// the given number of pages. Afterwards, wazero's compilation cache in cacheDir
-// must have the machine code, under the key of the module that [fuel.Hollow]
-// returns. It is best to compile in another process, because compilation can
-// take any time and any amount of memory.
-type Compiler func(module, cacheDir string, pages uint32) error
+// A Compiler validates, rewrites and compiles a module whose memory has at most the given number
+// of pages. Afterwards, wazero's compilation cache in cacheDir must have the machine code, under
+// the key of the module that [fuel.Hollow] makes of the rewritten one. If cacheDir is "", it keeps
+// nothing. It is best to do all that in another process, because it can take any time and any
+// amount of memory.
+type Compiler func(module []byte, cacheDir string, pages uint32) error
 
 // A Cache keeps the results of compilation on disk, so that a restart takes
 // milliseconds. It keeps the machine code, and the rewritten module without the
@@ -54,6 +54,7 @@ type Cache struct {
 	lasts     map[string]bool // the plugins that ran, see last.go
 	missing   []Source        // see Cache.EndStart
 	spared    []Source        // their downloads stay, although they do not run
+	rehearsed []string        // the entries that the compiler has passed without keeping anything
 }
 
 // NewCache returns a cache in a directory, or in a temporary one if dir is "".
@@ -165,14 +166,15 @@ func (c *Cache) take(m *Module, binary []byte, reread func() ([]byte, error)) er
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := c.open(); err != nil && c.dir == "" { // A container with a read-only root has no temporary folder.
-		c.logger.Warn("plugins: a module is compiled in this process, without limits on time and memory; set TMPDIR or node.data_dir", "module", m.Path, "err", err)
-		return m.take(binary)
-	} else if err != nil {
+	err := c.open()
+	switch {
+	case err != nil && c.dir != "":
 		return err
+	case err != nil || Interprets(): // A container with a read-only root has no temporary folder.
+		return c.rehearse(m, binary)
 	}
 	entry := filepath.Join(c.dir, m.entry())
-	err := c.check(entry)
+	err = c.check(entry)
 	if errors.Is(err, fs.ErrNotExist) && c.borrow(m.entry()) {
 		err = c.check(entry)
 	}
@@ -185,6 +187,22 @@ func (c *Cache) take(m *Module, binary []byte, reread func() ([]byte, error)) er
 		c.logger.Warn("plugins: what was compiled is damaged, it is compiled again", "module", m.Path, "err", err)
 	}
 	return c.fill(m, binary, entry)
+}
+
+// rehearse takes a module for which no machine code can be handed over, so that this process has
+// to compile it. The compiler does so first, which shows that the module stays within the limits.
+func (c *Cache) rehearse(m *Module, binary []byte) error {
+	if Interprets() && len(c.rehearsed) == 0 {
+		c.logger.Warn("plugins: they run in wazero's interpreter, which is many times slower; its compiler needs " + CompilerNeeds)
+	}
+	if slices.Contains(c.rehearsed, m.entry()) {
+		return m.rewrite(binary)
+	}
+	err := c.compileAndLook(m, binary, "")
+	if err == nil {
+		c.rehearsed = append(c.rehearsed, m.entry())
+	}
+	return err
 }
 
 // borrow copies an entry from [Options.Borrowed], and reports whether it has. wazero writes to the directory
@@ -224,28 +242,18 @@ func (c *Cache) renew(m *Module, entry string, reread func() ([]byte, error)) er
 
 // fill compiles a module in a new directory, and then renames that to entry.
 func (c *Cache) fill(m *Module, binary []byte, entry string) error {
-	if c.OnCompile != nil {
-		defer c.OnCompile(m.Manifest.Name)()
-	}
-	if err := m.take(binary); err != nil {
-		return err
-	}
 	work, err := os.MkdirTemp(c.dir, "new-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(work)
-	path, code := filepath.Join(work, cachedModule), filepath.Join(work, cachedCode)
-	if err := os.WriteFile(path, m.binary, 0o600); err != nil {
+	if err := c.compileAndLook(m, binary, filepath.Join(work, cachedCode)); err != nil {
 		return err
-	}
-	if err := c.compileAndLog(m, path, code); err != nil {
-		return fmt.Errorf("compilation: %w", err)
 	}
 	if m.binary, err = fuel.Hollow(m.binary); err != nil {
 		return err
 	}
-	if err := os.WriteFile(path, m.binary, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(work, cachedModule), m.binary, 0o600); err != nil {
 		return err
 	}
 	sums, err := sumsOf(work)
@@ -270,22 +278,31 @@ func (c *Cache) fill(m *Module, binary []byte, entry string) error {
 	return os.Rename(work, entry)
 }
 
-// compileAndLog explains the seconds for which a start or a reload seems to hang.
-func (c *Cache) compileAndLog(m *Module, path, code string) error {
+// compileAndLook runs the compiler, and explains the seconds for which a start or a reload seems
+// to hang. wazero reads the module in this process only after the compiler has survived it.
+func (c *Cache) compileAndLook(m *Module, binary []byte, code string) error {
+	if err := m.rewrite(binary); err != nil {
+		return err
+	}
+	if c.OnCompile != nil {
+		defer c.OnCompile(m.Manifest.Name)()
+	}
 	what, again := "a module", "the result is cached for later starts"
 	if m.IsScript() {
 		what = "the engine for a script"
 	}
 	if !c.keeps {
 		again = "without node.data_dir, each start does so"
+	} else if code == "" {
+		again = "for the interpreter, each start does so"
 	}
 	c.logger.Info("plugins: compiling "+what+", which can take some seconds; "+again, "module", m.Path)
 	began := time.Now()
-	err := c.compile(path, code, m.Manifest.Limits.MemoryPages)
-	if err == nil {
-		c.logger.Info("plugins: compiled", "module", m.Path, "took", time.Since(began).Round(time.Millisecond))
+	if err := c.compile(binary, code, m.Manifest.Limits.MemoryPages); err != nil {
+		return fmt.Errorf("compilation: %w", err)
 	}
-	return err
+	c.logger.Info("plugins: compiled", "module", m.Path, "took", time.Since(began).Round(time.Millisecond))
+	return m.look(binary)
 }
 
 // check returns an error if the files of an entry have changed since they were
@@ -353,13 +370,16 @@ func sumOf(path string) (string, error) {
 func (c *Cache) Prune(keep []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	unused := func(entry string) bool {
+		return !slices.ContainsFunc(keep, func(key string) bool { return strings.HasSuffix(key, entry) })
+	}
+	c.rehearsed = slices.DeleteFunc(c.rehearsed, unused)
 	if !c.ready { // the directory was never used
 		return
 	}
 	entries, err := os.ReadDir(c.dir)
 	for _, e := range entries {
-		used := slices.ContainsFunc(keep, func(key string) bool { return strings.HasSuffix(key, e.Name()) })
-		if !used && e.Name() != downloads {
+		if unused(e.Name()) && e.Name() != downloads {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(c.dir, e.Name())))
 		}
 	}

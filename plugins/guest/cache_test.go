@@ -21,7 +21,7 @@ import (
 // A compiling counts how often it compiles.
 type compiling struct{ n int }
 
-func (c *compiling) compile(module, dir string, pages uint32) error {
+func (c *compiling) compile(module []byte, dir string, pages uint32) error {
 	c.n++
 	return guest.Compile(module, dir, pages)
 }
@@ -97,7 +97,7 @@ func TestTheLogSaysThatAScriptIsCompiledBeforeThatBegins(t *testing.T) {
 	path := testkit.Files(t, "mine.js", "export default {};")
 	load := func(dir string) (before, all string) {
 		var log bytes.Buffer
-		c := guest.NewCache(dir, func(_, code string, _ uint32) error {
+		c := guest.NewCache(dir, func(_ []byte, code string, _ uint32) error {
 			before = log.String()
 			return os.WriteFile(code, nil, 0o600)
 		}, guest.Defaults(), slog.New(slog.NewTextHandler(&log, nil)))
@@ -261,7 +261,7 @@ func TestTheCacheKeepsWhatRunsAndWhatRanBefore(t *testing.T) {
 }
 
 func TestACompilationThatFailsIsAnError(t *testing.T) {
-	failing := func(string, string, uint32) error { return errors.New("it did not end within 1m0s") }
+	failing := func([]byte, string, uint32) error { return errors.New("it did not end within 1m0s") }
 	_, err := plugins.NewHost([]filter.Options{zoneFilter(nil)}, plugins.HostOptions{Dir: filepath.Join(t.TempDir(), "plugins"), Compile: failing})
 	if err == nil || !strings.Contains(err.Error(), "filter zone: ") || !strings.Contains(err.Error(), "compilation: it did not end within 1m0s") {
 		t.Errorf("%v", err)
@@ -283,7 +283,7 @@ func TestWithoutADirectoryModulesAreCompiledAside(t *testing.T) {
 		t.Errorf("reloaded: %v, compiled %d times", err, c.n)
 	}
 	h.Close()
-	failing := func(string, string, uint32) error { return errors.New("out of memory") }
+	failing := func([]byte, string, uint32) error { return errors.New("out of memory") }
 	if _, err := plugins.NewHost([]filter.Options{zoneFilter(nil)}, plugins.HostOptions{Compile: failing}); err == nil {
 		t.Error("a compilation that fails is no error")
 	}

@@ -57,15 +57,15 @@ func TestWazeroCachesAModuleInOneFileAndWritesItOnlyOnAMiss(t *testing.T) {
 }
 
 func TestWazeroRunsCachedCodeWithoutComparingItWithTheModule(t *testing.T) {
-	ctx, dir := t.Context(), t.TempDir()
-	module, code := filepath.Join(dir, "module.wasm"), filepath.Join(dir, "code")
-	if err := os.WriteFile(module, answering(), 0o600); err != nil {
+	ctx, code := t.Context(), filepath.Join(t.TempDir(), "code")
+	if err := Compile(answering(), code, 1); err != nil {
 		t.Fatal(err)
 	}
-	if err := Compile(module, code, 1); err != nil {
+	rewritten, err := validated(answering(), 1)
+	if err != nil {
 		t.Fatal(err)
 	}
-	hollow, err := fuel.Hollow(answering())
+	hollow, err := fuel.Hollow(rewritten)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,6 +77,10 @@ func TestWazeroRunsCachedCodeWithoutComparingItWithTheModule(t *testing.T) {
 		defer cache.Close(ctx)
 		r := wazero.NewRuntimeWithConfig(ctx, runtimeConfig(false, 1).WithCompilationCache(cache))
 		defer r.Close(ctx)
+		host := r.NewHostModuleBuilder(importFuel.Module).NewFunctionBuilder().WithFunc(func() int32 { return 0 }).Export(importFuel.Name)
+		if _, err := host.Instantiate(ctx); err != nil {
+			t.Fatal(err)
+		}
 		m, err := r.Instantiate(ctx, hollow)
 		if err != nil {
 			t.Fatal(err)

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/tetratelabs/wazero"
 
@@ -60,52 +59,43 @@ func (m *Module) CheckKind(kind string) error {
 	return nil
 }
 
-// take validates a binary and rewrites it. Validation must not be left out,
-// because rewriting could make an invalid module valid, so that it could change
-// the counter of its fuel.
-func (m *Module) take(binary []byte) error {
-	ctx := context.Background()
-	// The rewriter comes first, because it refuses modules whose validation
-	// would be expensive.
+// take validates a binary in this process, and rewrites it.
+func (m *Module) take(binary []byte) (err error) {
+	if m.binary, err = validated(binary, m.Manifest.Limits.MemoryPages); err != nil {
+		return err
+	}
+	return m.look(binary)
+}
+
+// rewrite rewrites a binary, which must not run until a [Compiler] has validated it.
+func (m *Module) rewrite(binary []byte) error {
 	rewritten, err := fuel.RewriteRefilled(binary, importFuel)
+	if err == nil {
+		m.binary = rewritten.Binary
+	}
+	return err
+}
+
+// look notes the imports and exports of a valid module. It returns an error if a
+// plugin may not import one of them, or must export more.
+func (m *Module) look(binary []byte) error {
+	hollow, err := fuel.Hollow(binary)
 	if err != nil {
 		return err
 	}
+	ctx := context.Background()
 	r := wazero.NewRuntimeWithConfig(ctx, runtimeConfig(true, m.Manifest.Limits.MemoryPages))
 	defer r.Close(ctx)
-	for part := range rewritten.Plain() {
-		compiled, err := r.CompileModule(ctx, part)
-		if err != nil {
-			return explainInvalid(err, m.Manifest.Limits.MemoryPages)
-		}
-		err = m.look(compiled)
-		_ = compiled.Close(ctx)
-		if err != nil {
-			return err
-		}
+	compiled, err := r.CompileModule(ctx, hollow)
+	if err != nil {
+		return err
 	}
-	m.binary = rewritten.Binary
-	return nil
-}
-
-// look notes the imports and exports of a module. It returns an error if a
-// plugin may not import one of them, or must export more.
-func (m *Module) look(compiled wazero.CompiledModule) error {
 	m.Imports, m.Exports = nil, slices.Sorted(maps.Keys(compiled.ExportedFunctions()))
 	for _, f := range compiled.ImportedFunctions() {
 		from, name, _ := f.Import()
 		m.Imports = append(m.Imports, from+"."+name)
 	}
 	return errors.Join(checkImports(compiled, m.Manifest.Kind), checkExports(compiled, m.Manifest.Kind))
-}
-
-// explainInvalid returns wazero's error, in words for the module's author where
-// the reason is known.
-func explainInvalid(err error, pages uint32) error {
-	if strings.Contains(err.Error(), "over limit") {
-		return fmt.Errorf("it wants more memory than limits.memory_pages (%d) allows: %w", pages, err)
-	}
-	return fmt.Errorf("not a valid module: %w", err)
 }
 
 // Report writes into a status which module runs.

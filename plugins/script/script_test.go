@@ -64,7 +64,7 @@ func TestAWrongManifestIsExplained(t *testing.T) {
 
 func TestScriptsShareOneCompilation(t *testing.T) {
 	dir, compilations := filepath.Join(t.TempDir(), "plugins"), 0
-	c := guest.NewCache(dir, func(_, code string, _ uint32) error {
+	c := guest.NewCache(dir, func(_ []byte, code string, _ uint32) error {
 		compilations++
 		if err := os.Mkdir(code, 0o700); err != nil {
 			return err

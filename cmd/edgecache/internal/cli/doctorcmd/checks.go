@@ -19,6 +19,7 @@ import (
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/node/config"
+	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -245,6 +246,9 @@ func (p *patient) lookAtClock(ctx context.Context, n *doctor.Notes) {
 func (p *patient) lookAtPlugins(_ context.Context, n *doctor.Notes) {
 	if made := p.made.Plugins(); len(made) > 0 {
 		n.Saw("%s can run", term.Plural(len(made), "plugin"))
+		if guest.Interprets() {
+			n.Doubt("its compiler needs "+guest.CompilerNeeds+"; give a virtual machine the processor type host or x86-64-v2", "plugins run in wazero's interpreter, which is many times slower")
+		}
 	}
 	if p.running == nil {
 		return

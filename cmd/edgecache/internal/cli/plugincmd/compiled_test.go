@@ -48,7 +48,7 @@ func TestACommandLeavesTheCodeThatAnotherHasJustKept(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv(cacheVariable, dir)
 	var others []os.FileInfo
-	overtaken := func(module, cacheDir string, pages uint32) error {
+	overtaken := func(module []byte, cacheDir string, pages uint32) error {
 		plugin(t, "test", zoneModule)
 		others = codeFiles(t, dir)
 		return guest.Compile(module, cacheDir, pages)
