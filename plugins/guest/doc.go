@@ -35,6 +35,7 @@
 //	module.go, program.go, instance.go          the types of those names
 //	budget.go, step.go, pacer.go                the limits of fuel and time; the share of the processor
 //	memory*.go, cleanup.go, unused.go           the memory limit; garbage; idle instances
+//	stack.go, frames.go                         the stack in a guest's memory; the functions that a trap names
 //	failure*.go, words.go, tail.go, stats.go    failures, plugin logs, counters
 //	comparison*.go, refusal.go, last.go         refuses a new version, and falls back to the last one
 //	fixture.go, replay.go                       results of tests; failed calls as fixtures

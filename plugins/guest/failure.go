@@ -23,20 +23,24 @@ func (f *Failure) Unwrap() error { return f.Err }
 
 // explain returns the error of a call, in words for the plugin's author.
 func (i *Instance) explain(err error) error {
+	reason, stack, _ := strings.Cut(err.Error(), "\n")
 	if e, ok := errors.AsType[exit](err); ok {
-		return Fail("exit", withWords(e, i.lastWords()))
+		return Fail("exit", withPlace(withWords(e, i.lastWords()), stack))
 	}
 	if f := i.overrun(err); f != nil {
 		return f
 	}
-	reason, stack, _ := strings.Cut(err.Error(), "\n")
 	reason = strings.TrimSuffix(strings.TrimPrefix(reason, "wasm error: "), " (recovered by wazero)")
 	// The words come before the place, because a status shows only the beginning of the first line.
-	trap := withWords(errors.New("trap: "+reason), i.lastWords())
+	return Fail("trap", withPlace(withWords(errors.New("trap: "+i.inWords(reason)), i.lastWords()), stack))
+}
+
+// withPlace adds the functions of wazero's stack trace to the line of an error.
+func withPlace(err error, stack string) error {
 	if names := functionsIn(stack); len(names) > 0 {
-		trap = fmt.Errorf("%w; in %s", trap, strings.Join(names, " < "))
+		return fmt.Errorf("%w; in %s", err, strings.Join(names, " < "))
 	}
-	return Fail("trap", trap)
+	return err
 }
 
 // withWords adds a guest's last words, which may be nil, to the line of an error.

@@ -76,7 +76,7 @@ func (p *Program) Start(i *Instance) error {
 		i.Close()
 		return err
 	}
-	touch(i.Guest.Memory())
+	touch(i.Guest.Memory(), p.deepStack())
 	i.fuel = i.Guest.ExportedGlobal(fuel.Export).(api.MutableGlobal)
 	if err := i.begin(); err != nil {
 		i.Close()
@@ -86,12 +86,12 @@ func (p *Program) Start(i *Instance) error {
 	return nil
 }
 
-// touch writes to all pages of a memory, so that the system provides them now.
+// touch writes to the pages of a memory from an address on, so that the system provides them now.
 // Otherwise the page faults would come during a call. They could take
 // milliseconds while little fuel is used, and would hold up garbage collection.
-func touch(m api.Memory) {
+func touch(m api.Memory, from uint32) {
 	const page = 4096
-	for at := uint32(0); at < m.Size(); at += page {
+	for at := from; at < m.Size(); at += page {
 		word, _ := m.ReadUint32Le(at)
 		m.WriteUint32Le(at, word)
 	}

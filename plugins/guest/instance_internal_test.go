@@ -32,7 +32,7 @@ func TestTouchedIsEachPageAndNothingChanges(t *testing.T) {
 		for i := range m.bytes {
 			m.bytes[i] = byte(i/7 + 1)
 		}
-		touch(m)
+		touch(m, 0)
 		for i, b := range m.bytes {
 			if b != byte(i/7+1) {
 				t.Fatalf("byte %d has changed", i)

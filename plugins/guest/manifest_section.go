@@ -14,18 +14,48 @@ const manifestSection = "edgecache.manifest"
 // WithManifest returns a module that has the manifest in it, in place of the one that
 // it may have had.
 func WithManifest(module, manifest []byte) []byte {
-	content := slices.Concat([]byte{byte(len(manifestSection))}, []byte(manifestSection), manifest)
-	_, from, to := findSection(module, manifestSection)
+	return WithSection(module, manifestSection, manifest)
+}
+
+// WithSection returns a module that has a custom section with this content, in place of the
+// one that it may have had. With nil it has none.
+func WithSection(module []byte, name string, content []byte) []byte {
+	_, from, to := findSection(module, name)
+	if content == nil {
+		return slices.Concat(module[:from], module[to:])
+	}
+	content = slices.Concat([]byte{byte(len(name))}, []byte(name), content)
 	return slices.Concat(module[:from], binary.AppendUvarint([]byte{0}, uint64(len(content))), content, module[to:])
 }
+
+// Section returns the content of a module's custom section, or nil.
+func Section(module []byte, name string) []byte {
+	content, _, _ := findSection(module, name)
+	return content
+}
+
+// FunctionNames returns a module's section "name" without all but the names of its functions, or nil.
+func FunctionNames(module []byte) []byte {
+	const functions = 1
+	for parts := Section(module, "name"); len(parts) > 0; {
+		_, rest, ok := cutSized(parts[1:])
+		if ok && parts[0] == functions {
+			return parts[:len(parts)-len(rest)]
+		}
+		parts = rest
+	}
+	return nil
+}
+
+// HasManifest reports whether a module or a script has its manifest in it.
+func HasManifest(file []byte) bool { return manifestWithin(file) != nil }
 
 // manifestWithin returns the manifest that a module or a script has in it, or nil.
 func manifestWithin(file []byte) []byte {
 	if text := script.Manifest(file); text != nil {
 		return text
 	}
-	content, _, _ := findSection(file, manifestSection)
-	return content
+	return Section(file, manifestSection)
 }
 
 // findSection returns the content of a custom section, and where the whole section begins

@@ -65,6 +65,9 @@ type memory struct {
 // Allocate implements [experimental.MemoryAllocator].
 func (m *memory) Allocate(_, most uint64) experimental.LinearMemory {
 	m.bytes, m.reserved = reserve(most)
+	if m.reserved {
+		keepSparse(m.bytes[:min(int(m.of.Program.deepStack()), cap(m.bytes))])
+	}
 	return m
 }
 

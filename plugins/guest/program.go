@@ -11,6 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/plugins/fuel"
 	"github.com/edgecache/edgecache/plugins/script"
 )
 
@@ -28,6 +29,7 @@ type Program struct {
 	runtime  wazero.Runtime // of the engine
 	compiled wazero.CompiledModule
 	leave    *func()      // leaves the engine; a pointer, so that a Program stays comparable
+	stack    uint32       // bytes at the beginning of an instance's memory; see stack.go
 	memories memories     // of its instances
 	stands   atomic.Int64 // the time that guests get, in Unix ms; 0: that of the machine
 
@@ -66,7 +68,7 @@ func NewProgram(m *Module, o ProgramOptions) (p *Program, err error) {
 		leave()
 		return nil, err
 	}
-	p.runtime, p.compiled, p.leave = e.runtime, e.compiled, &leave
+	p.runtime, p.compiled, p.leave, p.stack = e.runtime, e.compiled, &leave, fuel.Stack(m.binary)
 	return p, nil
 }
 

@@ -88,26 +88,15 @@ func (i *Instance) lastWords() error {
 		return nil
 	}
 	if at := slices.IndexFunc(lines, goOutOfMemory.MatchString); at >= 0 {
+		if slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, "runtime.newstack(") }) {
+			return fmt.Errorf("stack overflow: a goroutine's stack has outgrown the %d pages of limits.memory_pages", i.Program.Module.Manifest.Limits.MemoryPages)
+		}
 		return fmt.Errorf("it printed: %s; limits.memory_pages of the manifest allows it %d pages of 64 KiB", Printable([]byte(lines[at])), i.Program.Module.Manifest.Limits.MemoryPages)
 	}
 	if at := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "goroutine ") }); at > 0 {
 		return fmt.Errorf("it printed: %s%s", Printable([]byte(strings.Join(lines[:at], "\n"))), placeIn(lines[at:]))
 	}
 	return fmt.Errorf("it printed: %s", Printable([]byte(strings.Join(lines[:min(len(lines), mostPrinted)], "\n"))))
-}
-
-// namedFrame matches a line of wazero's stack trace: the module, the function and its type. A
-// function without a name has a dollar sign and its number there, which tells nobody anything.
-var namedFrame = regexp.MustCompile(`(?m)^\t[^.\s]*\.([^$\s].*?)\((?:[if]32|[if]64|v128|,)*\)(?: \S+)?$`)
-
-// functionsIn returns the innermost functions of a stack trace that have names.
-func functionsIn(stack string) (names []string) {
-	const most = 4
-	stack, _, _ = strings.Cut(stack, "\nGo runtime stack trace:")
-	for _, frame := range namedFrame.FindAllStringSubmatch(stack, most) {
-		names = append(names, Printable([]byte(frame[1])))
-	}
-	return names
 }
 
 // placeIn returns where a Go program panicked, from the lines of its stack

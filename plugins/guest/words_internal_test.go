@@ -61,7 +61,7 @@ func TestAGuestOfGoThatIsOutOfMemoryHearsOfTheLimit(t *testing.T) {
 func TestATrapNamesOnlyFunctionsThatHaveNames(t *testing.T) {
 	for stack, want := range map[string]string{
 		"\t.$1553(i32) i32\n\t.$7()": "trap: unreachable",
-		"\tedgecache_v1.log(i32,i32,i32)\n\t.$9(i32) i32\n\t.main.(*T).f(i32) (i32,i64)\n\t\t0x1f: a.c:3:1\n\tm.g()": "trap: unreachable; in log < main.(*T).f < g",
+		"\tedgecache_v1.log(i32,i32,i32)\n\t.$9(i32) i32\n\t.main.(*T).f(i32) (i32,i64)\n\t\t0x1f: a.c:3:1\n\t.g()": "trap: unreachable; in main.(*T).f < g",
 	} {
 		i := &Instance{Program: &Program{Module: &Module{}}, fuel: fullTank{}}
 		if got := i.explain(errors.New("wasm error: unreachable\nwasm stack trace:\n" + stack)).Error(); got != want {
