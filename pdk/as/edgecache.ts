@@ -3,7 +3,7 @@
 //
 // A filter registers itself, has the exports, and is built with
 //
-//   asc x.ts -o x.wasm -Ospeed --noAssert --runtime stub --exportStart _initialize \
+//   asc x.ts -o x.wasm -Ospeed --debug --noAssert --runtime stub --exportStart _initialize \
 //     --use abort=pdk/as/edgecache/abort
 //
 //   import { call, filter, … } from "…/pdk/as/edgecache";

@@ -4,7 +4,7 @@
  * A filter includes it, defines ec_start and ec_decide, and is built with
  *
  *   clang --target=wasm32 -O2 -ffreestanding -nostdlib -mbulk-memory -I pdk/c \
- *     -Wl,--no-entry -Wl,--stack-first -Wl,-z,stack-size=65536 -Wl,--strip-all -o x.wasm x.c
+ *     -Wl,--no-entry -Wl,--stack-first -Wl,-z,stack-size=4194304 -Wl,--strip-debug -o x.wasm x.c
  *
  * Keep --stack-first: without it, a stack overflow overwrites the static data, and does not trap.
  * Without the target wasm32, a filter compiles as it is, against stubs: see EC_NATIVE below.

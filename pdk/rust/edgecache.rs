@@ -5,7 +5,7 @@
 //!
 //! ```text
 //! rustc --edition 2021 --crate-type cdylib --target wasm32-wasip1 -C opt-level=3 \
-//!   -C target-feature=+bulk-memory -C panic=abort -C lto -C strip=symbols -C link-arg=-zstack-size=65536 -o x.wasm x.rs
+//!   -C target-feature=+bulk-memory -C panic=abort -C lto -C strip=debuginfo -C link-arg=-zstack-size=4194304 -o x.wasm x.rs
 //! ```
 //!
 //! ```text

@@ -1,5 +1,4 @@
-//! {{name}}: instances whose metadata tier is what the header x-tier says; all of
-//! them without the header.
+//! {{name}}: instances whose metadata tier is what the header x-tier says; all of them without the header.
 #![cfg_attr(target_os = "unknown", no_std)] // std needs the target wasm32-wasip1
 
 #[path = "pdk/rust/edgecache.rs"]
@@ -19,6 +18,7 @@ fn start() -> Started {
 
 // The node asks for each lookup. With Verdict::cacheable, it remembers a verdict instead.
 // That is safe only if the verdict depends neither on the time nor on earlier calls.
+#[inline(never)] // so that a trap names it
 fn decide(call: &Call) -> Verdict {
     let tier = match call.attribute(HEADER_TIER) {
         Some(tier) => tier,

@@ -25,12 +25,16 @@ func pluginBenchCommand(std streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "bench [MODULE.wasm]",
 		Short: "Measure the calls of a plugin's fixtures: time and memory",
-		Long:  "Measure the calls of a plugin's fixtures: time and memory. " + defaultModule + orBuiltin,
+		Long:  "Measure the calls of a plugin's fixtures: time and memory. " + defaultModule + builtFirst + orBuiltin,
 		Example: "  edgecache plugin bench mine --time 1s\n" +
 			"  edgecache plugin bench builtin:zone-affinity",
 		Args: term.Args(cobra.MaximumNArgs(1)),
-		RunE: func(_ *cobra.Command, args []string) error {
-			m, fixtures, err := files.read(hereOr(args))
+		RunE: func(cmd *cobra.Command, args []string) error {
+			path, err := upToDate(cmd.Context(), std.err, hereOr(args))
+			if err != nil {
+				return err
+			}
+			m, fixtures, err := files.read(path)
 			if err != nil {
 				return err
 			}

@@ -1,11 +1,10 @@
 package plugincmd
 
 import (
-	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,11 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/internal/base/term"
-	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/plugins/artifact"
 	"github.com/edgecache/edgecache/plugins/builtin"
 	"github.com/edgecache/edgecache/plugins/fuel"
-	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/plugins/project"
 	"github.com/edgecache/edgecache/plugins/script"
 )
@@ -34,7 +31,8 @@ type toolchain struct {
 	command  func(program string, b *pluginBuild) (args, environ []string)
 	able     func(program string) bool // whether the program can build for WebAssembly; nil: all can
 
-	take func(b *pluginBuild, said []byte) error // moves the module to its place, with the help of the program's output; nil: it is there already
+	inputs func(context.Context, *compilation) ([]string, error) // the files that a build has read, and those that would change it if they existed
+	take   func(b *pluginBuild, said []byte) error               // moves the module to its place, with the help of the program's output; nil: it is there already
 }
 
 // A pluginBuild says what to build, and from which files.
@@ -42,33 +40,40 @@ type pluginBuild struct {
 	dir, source, module string
 	kit                 string           // the directory of the plugin kits; "": not found
 	project             *project.Project // of a script that is bundled
+	stack               int              // bytes, for Rust and C
+	sources             *sources         // of the module, once it is written
 	note                string           // what the author should know about the toolchain's command
 }
 
+// toolchains keep the names of functions, so that a trap can name its place. They keep the folder out of
+// the module, so that each checkout builds the same bytes.
 var toolchains = []toolchain{
 	cargo,
 	{"Go", ".go", []string{"go"}, "https://go.dev/dl, 1.24 or later", func(program string, b *pluginBuild) ([]string, []string) {
-		return []string{program, "build", "-C", b.dir, "-buildmode=c-shared", "-trimpath", "-ldflags=-s -w", "-o", b.module, "."}, []string{"GOOS=wasip1", "GOARCH=wasm"}
-	}, nil, nil},
+		return []string{program, "build", "-C", b.dir, "-buildmode=c-shared", "-trimpath", "-buildvcs=false", "-ldflags=-w", "-o", b.module, "."}, []string{"GOOS=wasip1", "GOARCH=wasm"}
+	}, nil, inputsOfGo, nil},
 	{"Rust", ".rs", []string{"rustc", "/usr/bin/rustc"}, "Debian packages rustc, libstd-rust-dev-wasm32 and lld; or rustup target add " + rustWASI, func(program string, b *pluginBuild) ([]string, []string) {
-		args := []string{program, "--edition", "2021", "--crate-type", "cdylib", "--target", b.rustTarget(program), "-C", "panic=abort",
-			"-C", "lto", "-C", "strip=symbols", "-C", "target-feature=+bulk-memory", "-C", "link-arg=-zstack-size=65536", "-o", b.module, b.source,
-			"-C", "opt-level=" + b.rustLevel()}
+		args := append([]string{program, "--edition", "2021", "--crate-type", "cdylib", "--target", b.rustTarget(program), "-C", "panic=abort",
+			"-C", "lto", "-C", "strip=debuginfo", "-o", b.module, b.source, "-C", "opt-level=" + b.rustLevel()}, b.rustFlags()...)
+		if dir, _ := filepath.Split(b.source); dir != "" {
+			args = append(args, "--remap-path-prefix", dir+"=")
+		}
 		if linker := rustLinker(); linker != "" {
 			args = append(args, "-C", "linker="+linker)
 		}
 		return args, nil
-	}, hasTarget, nil},
+	}, hasTarget, inputsOfRust, nil},
 	{"C", ".c", []string{"clang", "clang-14"}, "Debian packages clang and lld", func(program string, b *pluginBuild) ([]string, []string) {
 		// With -O2 alone, clang runs wasm-opt if it is installed, and that
 		// would change the module. The stack lies lowest, as rustc puts it by itself,
-		// so that an overflow traps and does not overwrite the static data.
+		// so that an overflow traps and does not overwrite the static data. If ec_decide were inlined, a trap would name only the kit.
 		return []string{program, "--target=wasm32", "-Xclang", "-O2", "-ffreestanding", "-nostdlib", "-mbulk-memory", "-Wall", "-I", filepath.Join(b.kit, "c"),
-			"-Wl,--no-entry", "-Wl,--stack-first", "-Wl,-z,stack-size=65536", "-Wl,--strip-all", "-o", b.module, b.source}, nil
-	}, nil, nil},
+			"-mllvm", "-force-attribute=ec_decide:noinline", "-fmacro-prefix-map=" + filepath.Dir(b.source) + string(filepath.Separator) + "=",
+			"-Wl,--no-entry", "-Wl,--stack-first", fmt.Sprint("-Wl,-z,stack-size=", b.stack), "-Wl,--strip-debug", "-o", b.module, b.source}, nil
+	}, nil, inputsOfC, nil},
 	{"AssemblyScript", ".ts", []string{asc}, "npm install assemblyscript, in the plugin's folder or --global", func(program string, b *pluginBuild) ([]string, []string) {
-		return []string{program, b.source, "-o", b.module, "-Ospeed", "--noAssert", "--runtime", "stub", "--exportStart", "_initialize", "--use", "abort=" + b.abort()}, nil
-	}, nil, nil},
+		return []string{program, "--baseDir", b.dir, filepath.Base(b.source), "-o", b.module, "-Ospeed", "--debug", "--noAssert", "--runtime", "stub", "--exportStart", "_initialize", "--use", "abort=" + b.abort()}, nil
+	}, nil, inputsOfAssemblyScript, nil},
 }
 
 // asc is the AssemblyScript compiler. npm installs it in a project.
@@ -83,7 +88,8 @@ func pluginBuildCommand(std streams, version string) *cobra.Command {
 		Long: "Build the plugin in a directory, or the current one: one source file of Rust, C or AssemblyScript, or a Go package, becomes\n" +
 			"a module of the same name (of Go: of the file that has a manifest). With a Cargo.toml in it Cargo builds it, with its\n" +
 			"crates. The command is printed. A Worker's project, or a script that is in TypeScript or imports, is bundled to NAME.bundle.js.\n" +
-			"The manifest is copied into the module, so that a node needs only that file.",
+			"The manifest is copied into the module, so that a node needs only that file. So is a hash of each source, by which test, bench\n" +
+			"and record know when to build again, and sign, push and deploy refuse a module that is out of date.",
 		Example: "  edgecache plugin build mine\n" +
 			"  edgecache plugin build mine -o /tmp/mine.wasm",
 		Args: term.Args(cobra.MaximumNArgs(1)),
@@ -105,7 +111,7 @@ func pluginBuildCommand(std streams, version string) *cobra.Command {
 }
 
 func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
-	t, err := b.find()
+	err := b.run(cmd.Context(), std)
 	if errors.Is(err, errNoSource) && len(scriptsIn(b.dir)) > 0 {
 		_, err = fmt.Fprintf(std.out, "a script needs no build; next: edgecache plugin test %s\n", b.dir)
 		return err
@@ -113,49 +119,11 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 	if err != nil {
 		return err
 	}
-	usual := b.usualModule(t)
-	if b.module, err = filepath.Abs(cmp.Or(b.module, usual)); err != nil {
-		return err
-	}
-	if t == &bundler {
-		return b.writeBundle(std)
-	}
-	manifest, err := readManifest(usual, b.module)
+	info, err := os.Stat(b.module)
 	if err != nil {
 		return err
 	}
-	if b.kit == "" {
-		b.kit = above(b.dir, "pdk")
-	}
-	program := t.program(b.dir)
-	if program == "" {
-		return fmt.Errorf("%s is not installed here, which builds %s: %s", t.programs[0], t.language, t.install)
-	}
-	args, environ := t.command(program, b)
-	if b.note != "" {
-		fmt.Fprintln(std.err, "note:", b.note)
-	}
-	fmt.Fprintln(std.out, strings.Join(append(environ, args...), " "))
-	build := exec.CommandContext(cmd.Context(), args[0], args[1:]...)
-	build.Env = append(os.Environ(), environ...)
-	build.Stdout, build.Stderr = std.err, std.err
-	var said bytes.Buffer
-	if t.take != nil {
-		build.Stdout = &said
-	}
-	if err := build.Run(); err != nil {
-		return fmt.Errorf("%s: %w", t.language, err)
-	}
-	if t.take != nil {
-		if err := t.take(b, said.Bytes()); err != nil {
-			return err
-		}
-	}
-	size, err := putManifest(b.module, manifest)
-	if err != nil {
-		return err
-	}
-	return b.conclude(std, size)
+	return b.conclude(std, int(info.Size()))
 }
 
 // conclude fails if no node would load the module, which is mostly because of its size or that of its functions.
@@ -185,37 +153,6 @@ func (b *pluginBuild) usualModule(t *toolchain) string {
 		return project.BundleOf(b.source)
 	}
 	return strings.TrimSuffix(b.source, t.source) + ".wasm"
-}
-
-// readManifest returns the manifest of the first of these modules that has one, or what
-// is wrong with it. A plugin may have none yet, or bring its own; then the text is nil.
-func readManifest(modules ...string) ([]byte, error) {
-	for _, module := range modules {
-		path := manifestPath(module)
-		text, err := textfile.Read(path)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		if _, err := guest.ParseManifest(text); err != nil {
-			return nil, fmt.Errorf("%s: %w", path, err)
-		}
-		return text, nil
-	}
-	return nil, nil
-}
-
-// putManifest puts a manifest into the module at a path, so that the plugin is one file.
-// It returns the size of the module.
-func putManifest(path string, manifest []byte) (size int, err error) {
-	module, err := os.ReadFile(path)
-	if err != nil || manifest == nil {
-		return len(module), err
-	}
-	module = guest.WithManifest(module, manifest)
-	return len(module), os.WriteFile(path, module, 0o644)
 }
 
 // program returns the first of the toolchain's programs that can build for
@@ -267,7 +204,7 @@ func (b *pluginBuild) abort() string {
 	if err != nil {
 		return ""
 	}
-	here, err := os.Getwd()
+	here, err := filepath.Abs(b.dir)
 	if err != nil {
 		return ""
 	}

@@ -100,23 +100,17 @@ func workerAt(path string) (*project.Project, error) {
 	return p, err
 }
 
-// writeBundle is the build of a script.
-func (b *pluginBuild) writeBundle(std streams) error {
+// bundle returns the script of a project, and the files that it is made of.
+func (b *pluginBuild) bundle(std streams) (module []byte, inputs []string, err error) {
 	b.project.ByAuthor = true
 	bundle, err := b.project.Bundle()
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	for _, w := range bundle.Warnings {
 		fmt.Fprintln(std.err, "warning:", w)
 	}
-	if err := os.MkdirAll(filepath.Dir(b.module), 0o755); err != nil {
-		return err
-	}
-	if err := os.WriteFile(b.module, bundle.Script, 0o644); err != nil {
-		return err
-	}
-	return b.conclude(std, len(bundle.Script))
+	return bundle.Script, b.project.Inputs(bundle), nil
 }
 
 func hasBundle(source string) bool {

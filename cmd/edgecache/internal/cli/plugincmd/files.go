@@ -1,8 +1,10 @@
 package plugincmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -47,6 +49,12 @@ func (p *pluginFiles) flags(c *cobra.Command, tests bool) {
 
 // defaultModule is part of the help of commands that take a module.
 const defaultModule = "The module may be a directory with one in it; that is the current one if none is named."
+
+// builtFirst and neverBuilt continue defaultModule for the commands that run a module, and for those that ship one.
+const (
+	builtFirst = "\nA module that is missing or out of date is built first."
+	neverBuilt = "\nA module that is out of date is refused: edgecache plugin build comes first."
+)
 
 // orBuiltin continues defaultModule for the commands that only read a module.
 const orBuiltin = "\nbuiltin:NAME is a plugin in this program. oci://HOST/NAME:TAG and https://… are downloaded."
@@ -162,6 +170,20 @@ func (p *pluginFiles) loadToRun(path string) (*guest.Module, error) {
 	return p.through(func(c *guest.Cache) (*guest.Module, error) {
 		return c.LoadBundle(path, artifact.Bundle{Module: bundle.Script}, "")
 	})
+}
+
+// upToDate returns the path to run, after it has built what is out of date. A project is run from its
+// sources, as a node does, so its bundle is only built if it has one.
+func upToDate(ctx context.Context, notes io.Writer, path string) (string, error) {
+	worker, err := workerAt(path)
+	if err != nil || worker != nil && !hasBundle(worker.Entry) {
+		return path, err
+	}
+	module, err := moduleToRun(ctx, notes, path)
+	if worker != nil {
+		return path, err
+	}
+	return module, err
 }
 
 // read reads a module and its fixtures.

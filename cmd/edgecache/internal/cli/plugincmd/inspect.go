@@ -35,7 +35,14 @@ func pluginInspectCommand(std streams) *cobra.Command {
 				}
 				return printREADME(std.out, hereOr(args))
 			}
-			m, err := files.load(hereOr(args))
+			t, err := targetAt(hereOr(args))
+			if err != nil {
+				return err
+			}
+			if t.stale != "" {
+				t.warn(std.err)
+			}
+			m, err := files.load(t.module)
 			if err != nil {
 				return err
 			}

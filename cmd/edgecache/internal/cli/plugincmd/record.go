@@ -99,6 +99,10 @@ func (r *recorder) origins() (list []string) {
 }
 
 func (r *recorder) record(cmd *cobra.Command, std streams, path string, cases []adapter.Case) error {
+	path, err := moduleToRun(cmd.Context(), std.err, path)
+	if err != nil {
+		return err
+	}
 	m, err := r.files.load(path)
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package plugincmd
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -67,6 +68,11 @@ func (b *pluginBuild) rustLevel() string {
 		return "3"
 	}
 	return "s"
+}
+
+// rustFlags returns the flags that rustc gets with and without Cargo. The linker can demangle only names of the form v0.
+func (b *pluginBuild) rustFlags() []string {
+	return []string{"-Ctarget-feature=+bulk-memory", fmt.Sprint("-Clink-arg=-zstack-size=", b.stack), "-Csymbol-mangling-version=v0", "-Clink-arg=--demangle"}
 }
 
 // rustLinker returns a linker that is installed; "": use the one of the

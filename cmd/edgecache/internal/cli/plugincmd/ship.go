@@ -23,7 +23,7 @@ func pluginPushCommand(std streams) *cobra.Command {
 		Use:   "push [MODULE.wasm] oci://HOST/NAME:TAG",
 		Short: "Put a plugin into an OCI registry",
 		Long: "Put a module with its manifest and signature into an OCI registry, and print the reference with its digest, which a\n" +
-			"configuration takes as plugin. The same files give the same digest.\n" + defaultModule,
+			"configuration takes as plugin. The same files give the same digest.\n" + defaultModule + neverBuilt,
 		Example: "  edgecache plugin push mine oci://registry.example.com/plugins/mine:1.0.0",
 		Args:    term.Args(cobra.RangeArgs(1, 2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -31,7 +31,7 @@ func pluginPushCommand(std streams) *cobra.Command {
 			if !artifact.IsOCI(target) || artifact.IsRemote(source) {
 				return term.Usage(cmd, errors.New("a local module, and then oci://HOST/NAME:TAG expected"))
 			}
-			module, err := moduleAt(source)
+			module, err := ModuleToShip(std.err, source)
 			if err != nil {
 				return err
 			}

@@ -51,7 +51,7 @@ func pluginSignCommand(std streams) *cobra.Command {
 		Use:   "sign [MODULE.wasm] --key FILE",
 		Short: "Sign a plugin, so that nodes know whose it is",
 		Long: "Write the signature of a plugin beside it, by an ed25519 key that plugin keygen or openssl genpkey made. The signature covers\n" +
-			"the module and its manifest. " + defaultModule,
+			"the module and its manifest. " + defaultModule + neverBuilt,
 		Example: "  edgecache plugin sign mine --key plugins.key",
 		Args:    term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -62,7 +62,7 @@ func pluginSignCommand(std streams) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			module, err := moduleAt(hereOr(args))
+			module, err := ModuleToShip(std.err, hereOr(args))
 			if err != nil {
 				return err
 			}

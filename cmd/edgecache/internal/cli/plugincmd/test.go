@@ -33,7 +33,7 @@ func pluginTestCommand(std streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "test [MODULE.wasm]",
 		Short: "Run a plugin's fixtures, also with a large service",
-		Long:  "Run a plugin's fixtures, also with a large service. " + defaultModule + orBuiltin,
+		Long:  "Run a plugin's fixtures, also with a large service. " + defaultModule + builtFirst + orBuiltin,
 		Example: "  edgecache plugin test mine\n" +
 			"  edgecache plugin test --watch mine\n" +
 			"  edgecache plugin test builtin:tenant --fixtures my-cases.yaml",
@@ -46,7 +46,11 @@ func pluginTestCommand(std streams) *cobra.Command {
 			if watching {
 				return t.watch(cmd, pluginBuild{dir: hereOr(args)})
 			}
-			run, err := t.run(std.out, hereOr(args))
+			path, err := upToDate(cmd.Context(), std.err, hereOr(args))
+			if err != nil {
+				return err
+			}
+			run, err := t.run(std.out, path)
 			if err == nil {
 				fmt.Fprintf(std.out, "%s; next: edgecache plugin bench %s\n", run.summary, run.module)
 			}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,10 +21,10 @@ import (
 // A watch builds and tests a plugin after each save.
 type watch struct {
 	*pluginTest
-	cmd     *cobra.Command
 	path    string      // the directory, source file, script or module that the user named
 	build   pluginBuild // as the flags describe it
-	built   stamps      // the sources of the module; nil: it has to be built
+	built   *sources    // of the module; nil: it has to be built
+	inputs  []string    // the files that builds have read, which may lie anywhere
 	module  string      // that was built
 	answers answers
 }
@@ -36,7 +35,7 @@ func (t *pluginTest) watch(cmd *cobra.Command, b pluginBuild) error {
 	if err != nil {
 		return term.Usage(cmd, fmt.Errorf("--watch: a directory or a file of this machine expected: %w", err))
 	}
-	w := &watch{pluginTest: t, cmd: cmd, path: b.dir, build: b, answers: answers{}}
+	w := &watch{pluginTest: t, path: b.dir, build: b, answers: answers{}}
 	if !info.IsDir() {
 		w.build.dir = filepath.Dir(b.dir)
 	}
@@ -74,13 +73,14 @@ func (w *watch) builds() bool {
 func (w *watch) round(ctx context.Context, files pluginStamps) error {
 	path := w.path
 	if files.builds {
-		if w.built == nil || !maps.Equal(w.built, files.sources) {
+		if w.built == nil || len(w.built.changed()) > 0 {
 			b := w.build
 			w.built = nil
-			if err := buildPlugin(w.cmd, streams{io.Discard, w.std.err}, &b); err != nil {
+			if err := b.run(ctx, streams{io.Discard, w.std.err}); err != nil {
 				return err
 			}
-			w.built, w.module = files.sources, b.module
+			w.built, w.module = b.sources, b.module
+			w.follow(b.sources, files.sources)
 			if w.build.module == "" {
 				w.module = filepath.Join(filepath.Dir(b.source), filepath.Base(b.module))
 			}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -96,7 +97,18 @@ func (w *watch) look() pluginStamps {
 		}
 	}
 	p.sources.add(w.files.manifest)
+	p.sources.add(w.inputs...)
 	return p
+}
+
+// follow makes the watch look at the files of a build too. It adds them to those that were seen, so that they do not count as saved.
+func (w *watch) follow(s *sources, seen stamps) {
+	for name := range s.Sums {
+		if path := s.path(name); !slices.Contains(w.inputs, path) {
+			w.inputs = append(w.inputs, path)
+			seen.add(path)
+		}
+	}
 }
 
 // writes reports whether a file is a result of the build, which must not start another one.
