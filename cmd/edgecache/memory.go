@@ -55,7 +55,7 @@ func heedMemoryLimit() *memoryLimit {
 	if most, known := sysmem.Limit(os.DirFS("/")); known {
 		l.system = most.Bytes / 100 * heapPercent
 	}
-	l.follow()
+	l.follow(new(canary))
 	return l
 }
 
@@ -81,11 +81,15 @@ func (l *memoryLimit) stop() {
 	l.off = true
 }
 
-// follow adjusts the limit now and after each collection, which runs the cleanup of
-// an object that nothing refers to.
-func (l *memoryLimit) follow() {
+// A canary is an object that nothing refers to, so that its finalizer runs after each collection. It must
+// run early, because Go adds new garbage to the bytes that it has scanned. Large objects with pointers are
+// swept first. A cleanup would wait for the end of the sweep, which on a busy node is the next collection.
+type canary [5000]*byte
+
+// follow adjusts the limit now and after each collection.
+func (l *memoryLimit) follow(c *canary) {
 	if l.adjust() {
-		runtime.AddCleanup(new(*byte), (*memoryLimit).follow, l)
+		runtime.SetFinalizer(c, l.follow)
 	}
 }
 
