@@ -93,9 +93,9 @@ func (r *Rules) AllowRequest(u *url.URL) error {
 	switch {
 	case r.public && u.Scheme == "https":
 	case !Covered(r.granted, u):
-		return Denial(origin + " is not among what the operator allows: allow: [\"" + origin + "\"] would")
+		return Denial(origin + " is not among what the operator allows: allow: [\"" + origin + "\"] would grant it")
 	case !r.any && !Covered(r.wanted, u):
-		return Denial(origin + " is not among what its manifest wants: http: [\"" + origin + "\"] would")
+		return Denial(origin + " is not among what its manifest wants: http: [\"" + origin + "\"] would ask for it")
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -132,5 +132,5 @@ func (r *Rules) AllowAddress(dialled, address string) error {
 		}
 		entry = Of(&url.URL{Scheme: "https", Host: strings.TrimSuffix(dialled, ":443")})
 	}
-	return Denial(fmt.Sprintf("%s is at %s, which no entry of allow grants: \"%s %s\" would", host, addr, entry, netip.PrefixFrom(addr, addr.BitLen())))
+	return Denial(fmt.Sprintf("%s is at %s, which no entry of allow grants: \"%s %s\" would grant it", host, addr, entry, netip.PrefixFrom(addr, addr.BitLen())))
 }

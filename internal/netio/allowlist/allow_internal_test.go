@@ -49,7 +49,7 @@ func TestRequestsToOriginsThatAreNotGranted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := origin + " is not among what the operator allows: allow: [\"" + origin + "\"] would"
+		want := origin + " is not among what the operator allows: allow: [\"" + origin + "\"] would grant it"
 		for range 2 { // a denied origin must not be remembered as allowed
 			if err := r.AllowRequest(u); err == nil || err.Error() != want {
 				t.Errorf("%s: %v, want %s", at, err, want)

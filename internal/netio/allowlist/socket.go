@@ -126,7 +126,7 @@ func (n *Network) AllowSocket(u *url.URL) error {
 	if len(n.rulesOf(u).granted) > 0 {
 		return nil
 	}
-	return Denial(fmt.Sprintf("%s is not among what the operator allows: allow: [%[1]q] would", entry))
+	return Denial(fmt.Sprintf("%s is not among what the operator allows: allow: [%[1]q] would grant it", entry))
 }
 
 // AllowAddress returns a [Denial] if the host of a socket may not be at this address,
@@ -158,7 +158,7 @@ func (n *Network) AllowName(name string) error {
 			return nil
 		}
 	}
-	return Denial(fmt.Sprintf("the name %s is not among what the operator allows: allow: [%q] would", name, dnsPrefix+name))
+	return Denial(fmt.Sprintf("the name %s is not among what the operator allows: allow: [%q] would grant it", name, dnsPrefix+name))
 }
 
 // Unused returns the entries that no socket or lookup has matched.
