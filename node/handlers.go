@@ -64,6 +64,8 @@ func (why refusingHandler) Handle(context.Context, web.Call) (*web.Result, error
 
 func (refusingHandler) Kept() {}
 
+func (refusingHandler) Unused(_, _ string) {}
+
 // A neededHandler is one without which no node may answer for a mirror. Its JSON is on the wire and on disk.
 type neededHandler struct {
 	Name     string

@@ -25,6 +25,8 @@ func (work lingerer) Handle(ctx context.Context, c web.Call) (*web.Result, error
 
 func (lingerer) Kept() {}
 
+func (lingerer) Unused(_, _ string) {}
+
 func (work lingerer) on(c *config) {
 	c.handlers = append(c.handlers, web.Named{Handler: work, Name: "lingerer", Version: versions.Add(1)})
 }

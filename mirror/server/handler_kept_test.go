@@ -89,6 +89,10 @@ func TestWhatIsNotKeptSaysWhy(t *testing.T) {
 				t.Errorf("%s: %s", why, r)
 			}
 		}
+		told, _ := c.s.unused.Load().(string)
+		if overruled := why == "input" || why == "cookie"; strings.HasPrefix(told, "/x: the node does not cache") != overruled {
+			t.Errorf("%s: the handler is told %q", why, told)
+		}
 	}
 }
 

@@ -59,6 +59,7 @@ func (ch *chain) takeResult(k *call, made *web.Result) (_ *result, streamed *htt
 	}
 	trace := k.end()
 	if err := checkResult(made); err != nil {
+		ch.tellUnused(k, "the response is invalid: "+err.Error())
 		k.server.log.Warn("a handler has returned an invalid response", "mirror", ch.setup.Name, "handler", ch.handler.Name, "err", err)
 		return nil, nil, ch.failed(k, err)
 	}
@@ -87,6 +88,7 @@ func (ch *chain) takeResult(k *call, made *web.Result) (_ *result, streamed *htt
 		addVary(header, "Accept-Encoding")
 	}
 	why := whyNotKept(k, made, &r.terms, trace, stream != nil)
+	ch.tellNotKept(k, why)
 	ch.inputs, ch.standing, ch.handled = inputs, worstOf(inputs), handledBecause(why)
 	if stream != nil {
 		return r, &http.Response{StatusCode: made.Status, Header: header, ContentLength: made.Body.Length, Body: io.NopCloser(stream)}, nil

@@ -22,6 +22,7 @@ type script struct {
 	run        func(g guest) *web.Response
 	cacheable  bool
 	runs, kept atomic.Int64
+	unused     atomic.Value // the last text
 }
 
 // headerVolatile marks the response of a script that has read the clock.
@@ -49,6 +50,8 @@ func (s *script) Handle(ctx context.Context, c web.Call) (_ *web.Result, err err
 }
 
 func (s *script) Kept() { s.kept.Add(1) }
+
+func (s *script) Unused(path, what string) { s.unused.Store(path + ": " + what) }
 
 func (g guest) send(r web.Request) *web.Response {
 	r.Method = cmp.Or(r.Method, http.MethodGet)

@@ -61,6 +61,7 @@ func (ch *chain) takeVerdict(k *call, made *web.Result) error {
 	}
 	r := &result{verdict: v, terms: k.termsOf(made, inputs)}
 	why := whyNotKept(k, made, &r.terms, trace, sawBody)
+	ch.tellNotKept(k, why)
 	if why == "" {
 		ch.keep(k.asker, trace, r)
 	}

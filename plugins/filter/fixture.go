@@ -232,6 +232,7 @@ func (f *Fixture) Results(m *guest.Module, logger *slog.Logger) []guest.Result {
 		}
 		results = append(results, r)
 	}
+	results[0].Notices = t.gen.Stats.Notices()
 	return results
 }
 

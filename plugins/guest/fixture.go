@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A Result is what one case of a fixture has given.
@@ -13,6 +15,8 @@ type Result struct {
 	Answer any    // as the YAML of a case would expect it
 	Failed bool   // the plugin gave no answer, and the case does not expect that
 	Wrong  error  // nil: the case has passed
+
+	Notices []registry.PluginLine // of the start: those of the whole fixture
 }
 
 // Wrongs returns an error for each result that was not expected.

@@ -170,6 +170,10 @@ func (i *Instance) setError(stack []uint64) {
 var logLevels = [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn, slog.LevelError}
 
 func (i *Instance) log(stack []uint64) {
+	if uint32(stack[0]) == levelNotice && i.Program.Module.IsScript() {
+		i.Program.Notice("", string(i.redacted(i.Bytes(stack[1], stack[2]), maxErrorText)))
+		return
+	}
 	level := min(uint32(stack[0]), uint32(len(logLevels)-1))
 	i.say(logLevels[level], i.Bytes(stack[1], stack[2]))
 }

@@ -101,7 +101,7 @@ func newScriptFile(m *Module, text, engine []byte) *scriptFile {
 	about := map[string]any{
 		"file": file, "worker": worker, "classic": classic, "env": env, "rewrites": slices.Contains(m.Manifest.May, MayRewrite),
 		"headers": list(needs.Headers), "query": list(needs.Query), "attrs": list(needs.Attrs), "record": list(needs.Record),
-		"priorities": slices.Contains(needs.Instance, FieldPriority),
+		"priorities": slices.Contains(needs.Instance, FieldPriority), "settings": list(m.Manifest.Settings),
 	}
 	if worker {
 		names := slices.AppendSeq(slices.Sorted(maps.Keys(web.CloudflareFields)), maps.Values(web.CloudflareFields))

@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -17,6 +18,8 @@ const (
 // A tail has the last lines of a plugin, whatever the level of the node's log. Readers
 // take copies, so a slow one holds up nothing. The zero value is empty.
 type tail struct {
+	notices notices
+
 	mu    sync.Mutex // protects the fields below
 	ring  []registry.PluginLine
 	added uint64
@@ -39,13 +42,23 @@ func (t *tail) add(line registry.PluginLine) {
 	t.added++
 }
 
-// Log returns the lines that are kept and came after the one with this number.
+// Log returns the lines that are kept and came after the one with this number. From the
+// beginning, it has each notice at its latest time, and otherwise at its first.
 func (s *Stats) Log(after uint64) registry.PluginLog {
-	t := &s.history().tail
+	log, isAll := s.history().tail.since(after)
+	if notices := s.Notices(); isAll && len(notices) > 0 {
+		log.Lines = slices.DeleteFunc(log.Lines, func(l registry.PluginLine) bool { return l.Kind == registry.PluginNotice })
+		log.Lines = append(log.Lines, notices...)
+		slices.SortStableFunc(log.Lines, func(a, b registry.PluginLine) int { return a.At.Compare(b.At) })
+	}
+	return log
+}
+
+func (t *tail) since(after uint64) (log registry.PluginLog, isAll bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	log, from := registry.PluginLog{Lines: []registry.PluginLine{}, Last: t.base + t.added}, uint64(0)
-	if after > t.base && after <= log.Last { // otherwise the number is of another tail
+	if isAll = after <= t.base || after > log.Last; !isAll { // otherwise the number is of another tail
 		from = after - t.base
 	}
 	if oldest := t.added - uint64(len(t.ring)); from < oldest {
@@ -54,15 +67,17 @@ func (s *Stats) Log(after uint64) registry.PluginLog {
 	for ; from < t.added; from++ {
 		log.Lines = append(log.Lines, t.ring[from%tailLines])
 	}
-	return log
+	return log, isAll
 }
 
-// Tell adds a line to those that [Stats.Log] returns. It sets the time and the module,
-// and makes the texts safe to show.
-func (p *Program) Tell(line registry.PluginLine) {
+// Tell adds a line to those that [Stats.Log] returns.
+func (p *Program) Tell(line registry.PluginLine) { p.Stats.history().tail.add(p.shown(line)) }
+
+// shown sets the time and the module of a line, and makes its texts safe to show.
+func (p *Program) shown(line registry.PluginLine) registry.PluginLine {
 	line.At, line.SHA256 = time.Now().UTC(), p.Module.SHA256
 	line.Service, line.Text, line.Outcome = p.safe(line.Service), p.safe(line.Text), p.safe(line.Outcome)
-	p.Stats.history().tail.add(line)
+	return line
 }
 
 // safe returns the beginning of a text as a line without secrets. It looks beyond what it

@@ -49,6 +49,8 @@ type Handler interface {
 	Handle(ctx context.Context, c Call) (*Result, error)
 	// Kept counts a request for which a kept result or verdict has stood in.
 	Kept()
+	// Unused tells the handler's author what the mirror has not used of the result for a path.
+	Unused(path, what string)
 }
 
 // A Named is a handler with its entry in the configuration.

@@ -184,6 +184,7 @@ func (f *Fixture) Results(m *guest.Module, logger *slog.Logger) []guest.Result {
 		got, fault := t.call(c)
 		results = append(results, guest.Result{Case: c.Name, Answer: got.shown(), Failed: got.err != nil && c.Error == "", Wrong: errors.Join(fault, c.judge(got))})
 	}
+	results[0].Notices = t.handler.Stats.Notices()
 	return results
 }
 

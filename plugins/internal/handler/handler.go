@@ -12,7 +12,6 @@ import (
 	"hash/maphash"
 	"log/slog"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -53,7 +52,6 @@ type Handler struct {
 	offenders    offenders
 	failures     guest.FailureLog
 	requests     atomic.Uint64
-	warnings     sync.Map // its keys are those that were logged
 
 	users  atomic.Int64 // requests under way, and one until Close; it never rises from 0
 	closed atomic.Bool
@@ -188,11 +186,13 @@ func (h *Handler) failed(r *request, err error) error {
 
 // warnOnce logs a [web.Response.Warning], unless this version of the handler has had it before.
 func (h *Handler) warnOnce(text string, r *request) {
-	if _, logged := h.warnings.LoadOrStore(text, nil); !logged {
-		h.Tell(registry.PluginLine{Kind: "warn", Service: r.path(), Text: text})
+	if h.Notice(r.path(), text) {
 		h.Logger.Warn("plugin: " + text)
 	}
 }
+
+// Unused implements [web.Handler].
+func (h *Handler) Unused(path, what string) { h.Notice(path, what) }
 
 // Kept implements [web.Handler].
 func (h *Handler) Kept() { h.Stats.Memoized.Add() }

@@ -53,6 +53,8 @@ func (r *request) readHead(stack []uint64) (h head, err error) {
 		}
 		if !calls.IsHosts(name) {
 			h.set(name, append(h.own[name], value))
+		} else if !isCopiedAlong(name) {
+			r.handler.Notice(r.path(), "the node ignores the header "+name+", which only it may set")
 		}
 	}
 	switch made := r.instance.Bytes(stack[2], stack[3]); {
@@ -66,6 +68,12 @@ func (r *request) readHead(stack []uint64) (h head, err error) {
 		}
 	}
 	return h, err
+}
+
+// isCopiedAlong reports whether a header of the host's is in most messages, so that a guest which
+// copies their headers sets it without meaning to.
+func isCopiedAlong(name string) bool {
+	return name == "Content-Length" || name == "Connection" || name == "Accept-Encoding"
 }
 
 // weight returns how much of a body that the guest has made counts against its quota. A
