@@ -11,8 +11,18 @@ import (
 // PluginLog returns the last lines and requests of a plugin. after is 0, or Last of an
 // earlier result to get only what came since.
 func (c *Client) PluginLog(ctx context.Context, name string, after uint64) (registry.PluginLog, error) {
+	return c.MemberPluginLog(ctx, name, "", after)
+}
+
+// MemberPluginLog is [Client.PluginLog] for one of the Peers in its result, which the node asks in turn.
+// "" is the node itself.
+func (c *Client) MemberPluginLog(ctx context.Context, name, member string, after uint64) (registry.PluginLog, error) {
+	query := url.Values{"after": {strconv.FormatUint(after, 10)}}
+	if member != "" {
+		query.Set("node", member)
+	}
 	var log registry.PluginLog
-	_, err := c.call(ctx, call{path: "/v1/plugins/" + url.PathEscape(name) + "/logs", query: url.Values{"after": {strconv.FormatUint(after, 10)}}}, &log)
+	_, err := c.call(ctx, call{path: "/v1/plugins/" + url.PathEscape(name) + "/logs", query: query}, &log)
 	return log, err
 }
 

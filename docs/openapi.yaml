@@ -1200,6 +1200,7 @@ paths:
       parameters:
         - {name: name, in: path, required: true, description: The name of the filter or registry in the configuration., schema: {type: string}}
         - {name: after, in: query, description: "`last` of an earlier answer, to get only newer lines.", schema: {type: integer, minimum: 0}}
+        - {name: node, in: query, description: "One of `peers`, whose log the node then fetches. The status is 404 if that member gives none.", schema: {type: string}}
       responses:
         "200":
           description: The lines, the oldest first.
@@ -1213,16 +1214,17 @@ paths:
                 properties:
                   last: {type: integer, description: The number of the newest line.}
                   lost: {type: integer, description: Lines that were asked for and are no longer kept.}
+                  node: {type: string, description: Whose log this is.}
+                  peers: {type: array, items: {type: string}, description: "The other members, each of which has a log of its own."}
                   lines:
                     type: array
-                    maxItems: 1000
                     items:
                       type: object
                       required: [at, kind, sha256, text]
                       additionalProperties: false
                       properties:
                         at: {type: string, format: date-time}
-                        kind: {type: string, enum: [debug, info, warn, error, http, socket, dns, failure], description: The first four are the plugin's own lines.}
+                        kind: {type: string, enum: [debug, info, warn, error, http, socket, dns, answer, notice, failure], description: "The first four are the plugin's own lines. A notice says what the node does not use of its output, and comes once."}
                         sha256: {type: string, description: Of the module.}
                         service: {type: string}
                         text: {type: string, description: "Of a request: the method, the URL, and in brackets its query with masked values; the socket, or the DNS question."}

@@ -64,6 +64,8 @@ type Deps struct {
 	// and keep none of their arguments. nil: there are none.
 	PluginLog     func(name string, after uint64) (registry.PluginLog, error)
 	PluginFixture func(name, service string) (registry.PluginFixture, error)
+	// MemberPluginLog fetches the log of a plugin from a member. nil: the node has no cluster.
+	MemberPluginLog func(ctx context.Context, name, member string, after uint64) (registry.PluginLog, error)
 	// Metrics writes the metrics in a format that the header Accept asks for, and
 	// returns its media type.
 	Metrics func(w io.Writer, accept string) (mediaType string, err error)

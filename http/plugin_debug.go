@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	pluginLogParameters     = parameterSet{once: []string{"after"}}
+	pluginLogParameters     = parameterSet{once: []string{"after", "node"}}
 	pluginFixtureParameters = parameterSet{once: []string{"service"}}
 )
 
@@ -20,11 +20,16 @@ func (s *Server) pluginLog(c *call) (err error) {
 	if err := c.parse(&pluginLogParameters); err != nil {
 		return err
 	}
-	after := uint64(0)
+	after, member := uint64(0), ""
 	for _, p := range c.params {
-		if after, err = strconv.ParseUint(p.value, 10, 64); err != nil {
+		if p.key == "node" {
+			member = p.value
+		} else if after, err = strconv.ParseUint(p.value, 10, 64); err != nil {
 			return problem.BadRequest("after", "after: %q: the number in `last` of an earlier answer expected", p.value)
 		}
+	}
+	if member != "" && member != s.deps.Node {
+		return s.memberPluginLog(c, member, after)
 	}
 	if s.deps.PluginLog != nil {
 		if log, err := s.deps.PluginLog(c.name, after); err == nil {
@@ -32,6 +37,17 @@ func (s *Server) pluginLog(c *call) (err error) {
 		}
 	}
 	return problem.NoSuchPlugin.Because("there is no plugin %q: the name of a filter or a registry expected, as `plugin list` shows it", c.name)
+}
+
+func (s *Server) memberPluginLog(c *call, member string, after uint64) error {
+	if s.deps.MemberPluginLog == nil {
+		return problem.NoSuchMember.Because("this node has no cluster, and so no member %q", member)
+	}
+	log, err := s.deps.MemberPluginLog(s.base, c.name, member, after)
+	if err != nil {
+		return problem.NoSuchMember.Because("member %s: %v", member, err)
+	}
+	return writeJSON(c, fasthttp.StatusOK, log)
 }
 
 // pluginFixture answers GET /v1/plugins/{name}/fixture.

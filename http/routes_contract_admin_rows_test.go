@@ -83,6 +83,8 @@ var contractChanges = slices.Concat(selectorRows(invalidateURL), selectorRows(re
 	{at: "tokens/admin", method: "POST", target: "/v1/members/edge-2/forget", status: 401, word: "unauthenticated"},
 	{at: "tokens/admin", method: "POST", target: "/v1/members/edge-2/forget", header: bearer + "ci-secret", status: 403, word: "forbidden"},
 	{at: "open/admin", target: "/v1/plugins/zone/logs?after=4", status: 200, match: `"last":7`},
+	{at: "open/admin", target: "/v1/plugins/zone/logs?node=edge-1", status: 200, match: `"last":3`},
+	{at: "open/admin", target: "/v1/plugins/zone/logs?node=edge-9", status: 404, word: "not-found", match: `no member`},
 	{at: "open/admin", target: "/v1/plugins/zone/logs?after=x", status: 400, word: "bad-request"},
 	{at: "open/admin", target: "/v1/plugins/none/logs", status: 404, word: "not-found", match: `there is no plugin`},
 	{at: "tokens/admin", target: "/v1/plugins/zone/logs", status: 401, word: "unauthenticated"},

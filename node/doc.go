@@ -26,7 +26,7 @@
 // # Calls between members
 //
 // Gossip carries calls that it does not understand, and the first byte of each says whose it is. [Node.answerMember] hands
-// a call to the fleet, a freeze, the rotation of a token, a certificate's challenge or a rollout.
+// a call to the fleet, a freeze, the rotation of a token, a certificate's challenge, a plugin's log or a rollout.
 //
 // # What must stay true
 //

@@ -71,6 +71,9 @@ func (n *Node) answerMember(ctx context.Context, from uint64, request []byte) []
 	if answer := n.mirrors.keeper.Answer(from, request); answer != nil {
 		return answer
 	}
+	if answer := n.answerPluginLog(request); answer != nil {
+		return answer
+	}
 	return n.rollouts.Serve(ctx, from, request)
 }
 

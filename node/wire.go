@@ -84,7 +84,7 @@ func (n *Node) deps() httpd.Deps {
 		Registries:    n.cache.Registries,
 		Coverage:      n.Coverage,
 		Plugins:       n.plugins.Status,
-		PluginLog:     n.plugins.Log,
+		PluginLog:     n.pluginLog,
 		PluginFixture: n.plugins.Fixture,
 		ReloadPlugin:  func(name string) error { return n.reloadPlugin(name, false) },
 		ForcePlugin:   func(name string) error { return n.reloadPlugin(name, true) },
@@ -111,7 +111,7 @@ func (n *Node) deps() httpd.Deps {
 	d.Tokens, d.InForce, d.Ended, d.TokenStep = n.tokens, n.rotations.InForce, n.rotations.Ended, n.rotations.Do
 	if n.gossip != nil {
 		d.Forget, d.Expel, d.Keyring, d.Rotate = n.forget, n.gossip.Expel, n.gossip.Keyring, n.gossip.Rotate
-		d.Join = n.gossip.Join
+		d.Join, d.MemberPluginLog = n.gossip.Join, n.memberPluginLog
 	} else if n.config.IsLeaf() {
 		referToMembers(&d)
 	}

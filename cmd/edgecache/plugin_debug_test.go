@@ -1,8 +1,12 @@
 package main
 
 import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -34,5 +38,27 @@ func TestTheLinesOfAPluginAndItsFixture(t *testing.T) {
 	}
 	if text, err := os.ReadFile(path); string(text) != "cases: []\n" {
 		t.Errorf("the fixture is %q, %v", text, err)
+	}
+}
+
+func TestTheLinesOfAllMembersAreMergedByTime(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		const line = `{"at":"2026-01-01T00:00:0%dZ","kind":"info","sha256":"aa","text":"line-%[1]d"}`
+		switch r.URL.Query().Get("node") {
+		case "":
+			fmt.Fprintf(w, `{"node":"a","peers":["b","c"],"lines":[%s,%s]}`, fmt.Sprintf(line, 1), fmt.Sprintf(line, 3))
+		case "b":
+			fmt.Fprintf(w, `{"node":"b","lines":[%s]}`, fmt.Sprintf(line, 2))
+		default:
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusNotFound)
+			fmt.Fprint(w, `{"type":"urn:edgecache:not-found","detail":"member c: no connection"}`)
+		}
+	}))
+	defer node.Close()
+	code, out, errs := command(t, node.URL, "plugin", "logs", "shop")
+	merged := regexp.MustCompile(`^\S+  a  info +line-1\n\S+  b  info +line-2\n\S+  a  info +line-3\n$`)
+	if code != 0 || !merged.MatchString(out) || !strings.Contains(errs, "member c: no connection") {
+		t.Errorf("%d\n%s%s", code, out, errs)
 	}
 }

@@ -8,6 +8,7 @@ const (
 	Roster    = 'C'
 	Freezes   = 'F'
 	Ledger    = 'H'
+	PluginLog = 'P'
 	Roll      = 'R'
 	Tokens    = 'T'
 	View      = 'V'
