@@ -86,6 +86,8 @@ func (n *Node) registryOutage(s *registry.NodeStatus, r *registry.RegistryStatus
 	case f.Kind == fault.RegistryRefuses:
 		o.What = "The " + subject + " refuses this node's credential."
 		o.ClientsGet = refusedText
+	case f.Cause == fault.Plugin:
+		o.What, o.ClientsGet = "The plugin of the "+subject+" fails.", cached+" "+others
 	case reserve.Peer:
 		o.What = "This node does not reach the " + subject + "."
 		o.ClientsGet = "If another member reaches it, clients still get what can be cached. If none does, " + lowerFirst(cached) + " " + others
@@ -109,7 +111,7 @@ func lowerFirst(text string) string { return strings.ToLower(text[:1]) + text[1:
 func outageRemedy(f fault.Fault, onLeaf bool) string {
 	const askDoctor = "`edgecache doctor` checks the connection."
 	switch {
-	case f.Kind == fault.RegistryRefuses:
+	case f.Kind == fault.RegistryRefuses, f.Cause == fault.Plugin && !onLeaf:
 		return sentence(f.Remedy)
 	case onLeaf:
 		return "This leaf asks through its parent. Run `edgecache status` on a member, which says why."

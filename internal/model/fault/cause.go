@@ -38,7 +38,8 @@ const (
 	NotJSON     Cause = "not_json"
 	Unreadable  Cause = "unreadable"
 	TooLarge    Cause = "too_large"
-	File        Cause = "file" // a file on this machine cannot be read
+	File        Cause = "file"   // a file on this machine cannot be read
+	Plugin      Cause = "plugin" // the adapter is a plugin, and fails although the registry has reported no error
 )
 
 // IsUnconnected reports whether a cause says that no connection could be made or kept.

@@ -26,6 +26,7 @@ var remedies = map[Cause]string{
 	Unreadable:         "the {server} answers, but not in the expected form: compare its answer with its settings, and check {address}",
 	TooLarge:           "ask the {server} for less at once, or raise `max_bytes` if its type has that key",
 	File:               "correct the path of the file that the error names, or let the node read it",
+	Plugin:             "correct the plugin or its settings",
 }
 
 // A Server has the words for advice about a registry, an origin or a feed's server.

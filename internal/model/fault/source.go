@@ -153,6 +153,7 @@ func (s *Source) faults(kind Kind, why Reason) (list []Fault) {
 func (s *Source) failure(kind Kind, why Reason) Fault {
 	state := ""
 	switch {
+	case why.Cause == Plugin:
 	case s.Down && s.WasUp:
 		state = " down " + s.DownFor.Round(time.Second).String()
 	case kind == RegistryDown:
@@ -164,7 +165,9 @@ func (s *Source) failure(kind Kind, why Reason) Fault {
 	case why == s.Refusal:
 		f.Remedy = RefusalRemedy(why.Cause, s.OnLeaf)
 	case !s.OnLeaf: // a leaf cannot tell the failures of the source from those of its parent
-		f.Remedy = s.Server.Remedy(why.Cause)
+		if f.Remedy = s.Server.Remedy(why.Cause); why.Cause == Plugin {
+			f.Remedy += fmt.Sprintf(": `edgecache plugin logs %s` shows its requests and errors", s.Name)
+		}
 	}
 	return f
 }
