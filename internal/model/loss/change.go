@@ -93,8 +93,8 @@ func reachOf(r *registry.Record) reach {
 	for i := range r.Instances {
 		in := &r.Instances[i]
 		main := in.Main()
-		defect := defectOf(in)
-		if defect == "" && hasPort(main) && seen[main] {
+		defect := DefectOf(in)
+		if defect == "" && HasPort(main) && seen[main] {
 			defect = "have the address and port of another"
 		}
 		if defect != "" {
@@ -103,11 +103,11 @@ func reachOf(r *registry.Record) reach {
 		}
 		seen[main] = true
 		out.usable++
-		if hasPort(main) {
+		if HasPort(main) {
 			out.ports[""]++
 		}
 		for at, e := range in.Endpoints {
-			if e.Name != "" && hasPort(e) && hasAddress(e) && in.Endpoint(e.Name) == at {
+			if e.Name != "" && HasPort(e) && hasAddress(e) && in.Endpoint(e.Name) == at {
 				out.ports[e.Name]++
 			}
 		}
@@ -115,8 +115,8 @@ func reachOf(r *registry.Record) reach {
 	return out
 }
 
-// defectOf says why no client uses an instance, or is "".
-func defectOf(in *registry.Instance) string {
+// DefectOf says why no client uses an instance, or is "".
+func DefectOf(in *registry.Instance) string {
 	switch main := in.Main(); {
 	case in.Health == registry.HealthCritical, in.Health == registry.HealthDraining:
 		return "are " + in.Health.String()
@@ -130,7 +130,8 @@ func defectOf(in *registry.Instance) string {
 	return ""
 }
 
-func hasPort(e registry.Endpoint) bool { return e.Port != 0 || e.URL != "" || e.Protocol == "unix" }
+// HasPort reports whether a client knows the port of an endpoint, or needs none.
+func HasPort(e registry.Endpoint) bool { return e.Port != 0 || e.URL != "" || e.Protocol == "unix" }
 
 // hasAddress is false for the addresses that stand for none: 0.0.0.0 and ::, and the
 // texts that JavaScript makes of a missing value. [registry.Record.Check] has left out malformed ones.

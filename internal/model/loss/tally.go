@@ -134,7 +134,7 @@ func (h *hosts) add(r *registry.Record) {
 		*h = hosts{}
 	}
 	for i := range r.Instances {
-		if in := &r.Instances[i]; defectOf(in) == "" {
+		if in := &r.Instances[i]; DefectOf(in) == "" {
 			(*h)[in.Main().Address] = true
 		}
 	}
