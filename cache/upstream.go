@@ -225,12 +225,23 @@ func (u *upstream) localName(asked string) (name string, ok bool) {
 	return asked, u.checkName(asked) == nil && u.covers("", asked)
 }
 
+// reportedName is localName for a name that the source has reported. A plugin's author must hear if that is left out.
+func (u *upstream) reportedName(asked string) (name string, ok bool) {
+	if name, ok = u.localName(asked); ok {
+		return name, true
+	}
+	if plugin, is := u.Source.(interface{ NoteUncovered(name string) }); is {
+		plugin.NoteUncovered(asked)
+	}
+	return name, false
+}
+
 // localNames converts the names in a registry's list to those of lookups. It
 // leaves out those that cannot be names, and notes the first of them as a data error.
 func (u *upstream) localNames(asked []string) []string {
 	names, odd, first := make([]string, 0, len(asked)), 0, ""
 	for _, a := range asked {
-		if n, ok := u.localName(a); ok {
+		if n, ok := u.reportedName(a); ok {
 			names = append(names, strings.Clone(n))
 		} else if err := u.checkName(a); err != nil {
 			if odd++; odd == 1 {
