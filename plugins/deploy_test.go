@@ -177,7 +177,7 @@ func TestAnAdapterIsTriedOnWholeRecordsItsListAndItsWatch(t *testing.T) {
 		"port":       `"running":"a has endpoints [127.0.0.1:80]","new":"a has endpoints [127.0.0.1:81]"}],"losses"`,
 		"metadata":   `"running":"a has metadata []","new":"a has metadata [v=\"2\"]"`,
 		"short-list": `"running":"2 names, with s1","new":"1 name"}],"refusal":"in its trial`,
-		"bare-watch": `loses 1 of 1 names of the watch that the running one answers: s0 (0 of 1 instances)`,
+		"bare-watch": `loses 1 of 1 names of the watch that the running one answers: 1 of 1 instances are left out, as in s0`,
 		"no-watch":   `fails for 1 of 2 further calls that the running one answers: watch (`,
 	} {
 		c, err := h.StageAdapter(t.Context(), options(version), nil, &held{100})

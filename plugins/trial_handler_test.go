@@ -109,6 +109,7 @@ func TestAHandlersNewVersionIsComparedOnSampledReads(t *testing.T) {
 		{"a body for one tenant", `if (tenant) return fetch("/" + tenant);`, 2, 1, "another body", ""},
 		{"a refusal", `if (tenant) return new Response(null, {status: 403});`, 2, 1, "status 403", ""},
 		{"a lost route", `if (tenant) return new Response(null, {status: 404});`, 2, 1, "status 404", "1 of 2 requests"},
+		{"an empty body", `if (tenant) return new Response("");`, 2, 1, "0 bytes", "1 of 2 requests"},
 		{"an exception", `if (tenant) throw new Error(tenant + request.url);`, 2, 1, "guest", "fails for 1 of 2 requests"},
 		{"a router's exception", `if (tenant) return new Response(tenant, {status: 500});`, 2, 1, "status 500", "fails for 1 of 2 requests"},
 		{"the clock", `return new Response(String(Date.now()));`, 0, 0, "", ""},
@@ -209,5 +210,20 @@ func TestATrialWarnsOfTheRequestsThatItCannotTry(t *testing.T) {
 	}
 	if !strings.Contains(c.Warning(), "1 of 1 sampled requests were not tried") {
 		t.Errorf("the warning is %q", c.Warning())
+	}
+}
+
+func TestAHandlersSettingsAreJudgedLikeItsModule(t *testing.T) {
+	o := handlerEntry(t, `return env.status ? new Response(null, {status: env.status}) : fetch(path);`)
+	o.Config = map[string]any{"status": 0}
+	h := hostOf(t, o)
+	if _, err := h.Handlers()[0].Handle(t.Context(), &clientCall{method: "GET", path: "/a"}); err != nil {
+		t.Fatal(err)
+	}
+	for status, refused := range map[int]bool{404: true, 403: false} {
+		o.Config = map[string]any{"status": status}
+		if got := try(t, h, []filter.Options{o}, nil, 0); strings.Contains(got, "loses 1 of 1 requests") != refused || !refused && got != "" {
+			t.Errorf("status %d: refusal %q", status, got)
+		}
 	}
 }

@@ -27,10 +27,13 @@ type held struct {
 }
 
 func (*held) Sample(_ int, wanted func(registry.Key) bool) (records []*registry.Record) {
+	at := func(id, address string) registry.Instance {
+		return registry.Instance{ID: id, Weight: 100, Endpoints: []registry.Endpoint{{Address: address}}}
+	}
 	for n := range 10 {
-		rec := &registry.Record{Key: registry.Key{Registry: "echo", Name: fmt.Sprint("s", n)}, Instances: []registry.Instance{{ID: "a", Weight: 100}, {ID: "b", Weight: 100}}}
+		rec := &registry.Record{Key: registry.Key{Registry: "echo", Name: fmt.Sprint("s", n)}, Instances: []registry.Instance{at("a", "127.0.0.1"), at("b", "127.0.0.2")}}
 		if n == 3 {
-			rec.Instances = append(rec.Instances, registry.Instance{ID: "c", Weight: 100})
+			rec.Instances = append(rec.Instances, at("c", "127.0.0.3"))
 		}
 		if rec.Seal(1); wanted(rec.Key) {
 			records = append(records, rec)
@@ -122,7 +125,7 @@ func TestTheTrialOfAFilterComparesWeights(t *testing.T) {
 	if got := try(t, h, script("weight: 2, priority: 1"), nil, 0); got != "" {
 		t.Errorf("other weights are refused: %s", got)
 	}
-	const want = "loses 10 of 10 names that the running one answers: s0 (instances [a(weight 0)(priority 1) b(weight 0)(priority 1)])"
+	const want = "loses 10 of 10 names that the running one answers: 21 of 21 instances have the weight 0, as in s0, s1"
 	if got := try(t, h, script("weight: 0, priority: 1"), nil, 0); !strings.Contains(got, want) {
 		t.Errorf("refusal %q, want %q", got, want)
 	}
@@ -164,6 +167,13 @@ func TestAFilterIsJudgedByTheRequestsThatClientsSend(t *testing.T) {
 		list[0].MinKeep = 1
 		return list
 	}
+	prefers := func(list []filter.Options) []filter.Options {
+		list[0].OnFailure, list[0].May = "open", []guest.May{guest.MayDrop}
+		return fallsBack(list)
+	}
+	wide := keeping(t, 0, "")
+	narrow := slices.Clone(wide)
+	narrow[0].Services = []string{"s1"}
 	denies := hostile("verdict-deny")
 	denies[0].Manifest = testkit.Files(t, "m.yaml", "{name: lane, kind: filter, abi: '1.0', may: [deny], limits: {memory_pages: 256}, needs: {"+header+"}}")
 	lenient, strict := tenant(), tenant()
@@ -175,7 +185,7 @@ func TestAFilterIsJudgedByTheRequestsThatClientsSend(t *testing.T) {
 		kind          registry.Kind
 		want          string
 	}{
-		{"plain requests are emptied", keeping(t, 7, header), keeping(t, 0, header), plain, "", "loses 1 of 1 plain requests that the running one answers: s1 (instances [])"},
+		{"plain requests are emptied", keeping(t, 7, header), keeping(t, 0, header), plain, "", "loses 1 of 1 plain requests that the running one answers: 2 of 2 instances are left out, as in s1"},
 		{"min_keep would give them all", fallsBack(keeping(t, 1, header)), fallsBack(keeping(t, 0, header)), plain, "", "s1 (no instance, so min_keep leaves all)"},
 		{"requests with the header are emptied", keeping(t, 7, header), keeping(t, 0, header), ofTenant, "", "loses 1 of 1 requests"},
 		{"a header that nobody sends is demanded", keeping(t, 7, ""), []filter.Options{strict}, plain, "", "loses 1 of 1 plain requests"},
@@ -183,7 +193,15 @@ func TestAFilterIsJudgedByTheRequestsThatClientsSend(t *testing.T) {
 		{"nobody has asked", keeping(t, 7, header), []filter.Options{strict}, nil, "", ""},
 		{"nobody has asked, and any request is emptied", keeping(t, 7, header), keeping(t, 0, header), nil, "", "loses 10 of 10 names"},
 		{"instances are dropped", keeping(t, 7, header), keeping(t, 1, header), plain, "", ""},
-		{"the operator asks for it", []filter.Options{lenient}, []filter.Options{strict}, plain, "", ""},
+		{"min_keep gives them all, which are no secret", prefers(keeping(t, 1, header)), prefers(keeping(t, 0, header)), plain, "", ""},
+		{"new settings deny them", []filter.Options{lenient}, []filter.Options{strict}, plain, "", "loses 1 of 1 plain requests"},
+		{"a filter that empties all is added", nil, keeping(t, 0, ""), nil, "", "loses 10 of 10 names"},
+		{"a filter that drops some is added", nil, keeping(t, 1, ""), nil, "", ""},
+		{"a filter that denies is added", nil, hostile("verdict-deny"), nil, "", ""},
+		{"a filter that demands a header is added", nil, keeping(t, 0, header), nil, "", ""},
+		{"a filter that empties gets more names", narrow, wide, nil, "", "loses 9 of 10 names"},
+		{"it is added to hide one name", nil, narrow, nil, "", ""},
+		{"it gets fewer names", wide, narrow, nil, "", ""},
 		{"requests to a mirror are denied", keeping(t, 7, header), denies, plain, registry.KindResponse, "/a/path (denied with 403)"},
 	} {
 		t.Run(row.name, func(t *testing.T) {
@@ -334,13 +352,15 @@ type holdsNothing struct{ guest.Held }
 func (holdsNothing) Sample(int, func(registry.Key) bool) []*registry.Record { return nil }
 
 func TestWhichVersionsOfAnAdapterAreRefused(t *testing.T) {
-	var down atomic.Bool
+	var down, moved atomic.Bool
 	var asked atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		asked.Add(1)
-		version, name, _ := strings.Cut(r.URL.Path[1:], "/s/")
+		version, name, isLookup := strings.Cut(r.URL.Path[1:], "/s/")
+		if isLookup {
+			asked.Add(1)
+		}
 		switch {
-		case down.Load(), version == "unreached", version == "flaky" && name == "s1":
+		case !isLookup, down.Load(), version == "running" && moved.Load(), version == "unreached", version == "flaky" && name == "s1":
 			w.WriteHeader(http.StatusServiceUnavailable)
 		case version == "wrong-path", version == "one-less" && name == "s1":
 			http.NotFound(w, r)
@@ -348,6 +368,10 @@ func TestWhichVersionsOfAnAdapterAreRefused(t *testing.T) {
 			fmt.Fprint(w, `{"instances":[]}`)
 		case version == "half":
 			fmt.Fprint(w, `{"instances":[{"id":"a","address":"127.0.0.1"}]}`)
+		case version == "critical":
+			fmt.Fprint(w, `{"instances":[{"id":"a","address":"127.0.0.1","health":"critical"},{"id":"b","address":"127.0.0.2","health":"critical"}]}`)
+		case version == "unreadable":
+			fmt.Fprint(w, `{"instances":[{"id":"a","address":"127.0.0.1"},{"id":"b","address":"127.0.0.2:80"}]}`)
 		case version == "renamed":
 			fmt.Fprint(w, `{"instances":[{"id":"x","address":"127.0.0.1"},{"id":"y","address":"127.0.0.2"}]}`)
 		case version == "garbled" && name == "s1":
@@ -385,7 +409,9 @@ func TestWhichVersionsOfAnAdapterAreRefused(t *testing.T) {
 		{"garbled", false, 100, 13, "fails for 1 of 10 names that the running one answers: s1 (output: "},
 		{"wrong-path", false, 100, 30, "loses 10 of 10 names that the running one answers: s0 (not found), s1 (not found), s2 (not found), …"},
 		{"wrong-path", false, 7, 7, "loses 2 of 2 names"},
-		{"half", false, 100, 30, "loses 10 of 20 instances that the running one answers: s0 (instances [a]), s1 (instances [a]), s2 (instances [a]), …; that is 50%, and the limit is 25%"},
+		{"half", false, 100, 30, "loses 10 of 20 instances that the running one answers: 10 of 20 instances are left out, as in s0, s1, s2, …; that is 50%, and the limit is 25%"},
+		{"critical", false, 100, 30, "loses 10 of 10 names that the running one answers: 20 of 20 instances are critical"},
+		{"unreadable", false, 100, 30, `10 of 20 instances cannot be read (address "127.0.0.2:80": `},
 		{"renamed", false, 100, 20, ""},
 		{"empty", false, 100, 30, "loses 10 of 10 names"},
 		{"unreached", false, 100, 30, "loses 10 of 10 names"},
@@ -398,7 +424,72 @@ func TestWhichVersionsOfAnAdapterAreRefused(t *testing.T) {
 			t.Errorf("%+v: refusal %q after %d requests", row, got, asked.Load())
 		}
 	}
+	down.Store(false)
+	moved.Store(true)
+	for version, refused := range map[string]bool{"renamed": false, "wrong-path": true} {
+		if got := try(t, h, nil, []adapter.Options{options(version)}, 100); (got != "") != refused {
+			t.Errorf("%s, while the former address is down: %q", version, got)
+		}
+	}
 	if s := running.Status(); len(s.Failures) != 0 || s.Generation != 1 {
 		t.Errorf("status after the trials: %+v", s)
+	}
+}
+
+// The node holds no name, as a member that is not the owner of a watch.
+func TestAnAdaptersSettingsAreJudgedByNamesThatNobodyHasAskedFor(t *testing.T) {
+	var polls atomic.Int64
+	server := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		version, path, _ := strings.Cut(r.URL.Path[1:], "/")
+		isLookup, isWatch := strings.HasPrefix(path, "s/"), !strings.HasPrefix(path, "s/") && path != "names"
+		port, name := 80, "web"
+		switch {
+		case version == "lookup" && isLookup, version == "watch" && isWatch:
+			port = 0
+		case version == "renamed":
+			name = "WEB"
+		case isWatch && polls.Add(-1) < 0: // the registry itself loses the port
+			port = 0
+		}
+		record := fmt.Sprintf(`{"instances":[{"id":"a","address":"127.0.0.1","port":%d}]}`, port)
+		switch {
+		case isLookup:
+			fmt.Fprint(w, record)
+		case isWatch:
+			fmt.Fprintf(w, "U %s %s\nC 1\n", name, record)
+		default:
+			fmt.Fprintln(w, name)
+		}
+	}))
+	options := func(version string) adapter.Options {
+		o := adapter.Defaults()
+		o.Name, o.Plugin, o.Allow, o.Config = "other", "testdata/adapter/echo.wasm", []string{server.URL}, map[string]any{"url": server.URL + "/" + version}
+		return o
+	}
+	h, err := plugins.NewHost(nil, plugins.HostOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer h.Close()
+	running, err := h.OpenAdapter(options("running"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer running.Close()
+	for _, row := range []struct {
+		version string
+		polls   int64 // until the registry changes
+		want    string
+	}{
+		{"same", 100, ""},
+		{"same", 1, ""},
+		{"lookup", 100, "loses 1 of 1 held and listed names that the running one answers: 1 of 1 instances have no port, as in web"},
+		{"watch", 100, "loses 1 of 1 names of the watch that the running one answers: 1 of 1 instances have no port, as in web"},
+		{"renamed", 100, "loses 1 of 1 names of the list that the running one answers: web (not found)"},
+	} {
+		polls.Store(row.polls)
+		if got := try(t, h, nil, []adapter.Options{options(row.version)}, 100); (got == "") != (row.want == "") || !strings.Contains(got, row.want) {
+			t.Errorf("%+v: refusal %q", row, got)
+		}
 	}
 }

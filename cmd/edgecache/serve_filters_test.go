@@ -147,7 +147,7 @@ func TestFiltersChangeUnderLoadWithoutAFailedRequest(t *testing.T) {
 		if err := os.WriteFile(config, next, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if status, body := s.request("POST", s.base+"/v1/config/reload"); status != 200 {
+		if status, body := s.request("POST", s.base+"/v1/config/reload?force=true"); status != 200 { // strict empties the answers for clients without a zone
 			t.Errorf("reload: %d %s", status, body)
 		}
 	}

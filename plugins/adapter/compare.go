@@ -1,13 +1,16 @@
 package adapter
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/loss"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -15,6 +18,10 @@ import (
 // mostUnanswered ends a trial: after so many names for which both versions have
 // failed, the registry is taken to be down.
 const mostUnanswered = 2
+
+// mostOutdated is for how many losses a trial drops the downloads that answer for many names. Each
+// time costs two downloads, and by then the registry's own changes no longer explain the losses.
+const mostOutdated = 3
 
 // Options returns the options of the running adapter with this name.
 func (s *Set) Options(name string) (o Options, ok bool) {
@@ -24,8 +31,7 @@ func (s *Set) Options(name string) (o Options, ok bool) {
 	return o, false
 }
 
-// Compare tries the version that some options stand for on names that the node holds.
-// That version runs only for the trial, and the values that it keeps are dropped. ok is
+// Compare tries the version that some options stand for beside the running one. ok is
 // false if it would replace no other, or cannot run, which is for Open to report.
 func (s *Set) Compare(ctx context.Context, o Options, held guest.Held) (c guest.Comparison, ok bool) {
 	running := s.running()[o.Name]
@@ -36,25 +42,46 @@ func (s *Set) Compare(ctx context.Context, o Options, held guest.Held) (c guest.
 	if err != nil {
 		return c, false
 	}
-	old := running.current.Load()
-	if old.runs(f) && running.Identity() == o.identity(f.module) {
+	if running.current.Load().runs(f) && running.Identity() == o.identity(f.module) && running.options.Proxy == o.Proxy {
 		return c, false
 	}
-	next, err := s.scratch(o, f.module)
+	c, err = s.try(ctx, running, o, f.module, held)
+	return c, err == nil
+}
+
+// Stage builds a version of an adapter and closes it again. Unless held is nil, it compares
+// the version with the running one.
+func (s *Set) Stage(ctx context.Context, o Options, m *guest.Module, held guest.Held) (c guest.Comparison, err error) {
+	running := s.running()[o.Name]
+	if running == nil {
+		return c, registry.ErrNotFound
+	}
+	if c, err = s.try(ctx, running, o, m, held); err == nil && held != nil {
+		c.ExpectSamePlugin()
+	}
+	return c, err
+}
+
+// try is the trial of every change, be it of the module or of the settings.
+func (s *Set) try(ctx context.Context, running *Adapter, o Options, m *guest.Module, held guest.Held) (c guest.Comparison, err error) {
+	next, err := s.scratch(o, m)
 	if err != nil {
-		return c, false
+		return c, err
 	}
 	defer next.current.Load().close()
-	t := newComparing(running, next, held)
-	t.compareAll(ctx)
-	if !old.Module.Same(f.module) {
-		former, err := s.scratch(running.options, old.Module) // it takes the calls, so that the counts and values of the running one stay
-		if err == nil {
-			defer former.current.Load().close()
-			t.compareCalls(ctx, former)
-		}
+	if held == nil {
+		return c, nil
 	}
-	return t.Comparison, true
+	module := running.current.Load().Module
+	t := &comparing{Comparison: guest.NewComparison(module, o.candidate(m)), running: running, next: next, held: held}
+	// A copy takes the calls, so that the counts and values of the running version stay. There is
+	// none if a file of the former settings is gone.
+	if former, err := s.scratch(running.options, module); err == nil {
+		defer former.current.Load().close()
+		t.running = former
+	}
+	t.compareAll(ctx)
+	return t.Comparison, nil
 }
 
 // scratch builds an adapter for a trial, whose values are dropped. The caller closes its generation.
@@ -90,22 +117,20 @@ type comparing struct {
 	guest.Comparison
 	running, next *Adapter
 	held          guest.Held
-	unanswered    int
+	records       map[string]*registry.Record // that the node holds
 	answers       []answered
-	outdated      time.Time // no earlier poll may answer
-	whole         bool      // records with the same instances are compared too
+	unanswered    int
+	lossy         int           // how many answers lose something
+	spent         time.Duration // on lookups
+	ended         bool          // no further lookup begins
+	outdated      time.Time     // no earlier poll may answer
 }
 
 // An answered is a name that was compared. Whether it is lost is known only at the end,
 // when the registry has proved steady or not.
 type answered struct {
-	guest.Difference
-	had, has int // instances
-}
-
-func newComparing(running, next *Adapter, held guest.Held) *comparing {
-	c := guest.NewComparison(running.current.Load().Module, next.options.candidate(next.current.Load().Module))
-	return &comparing{Comparison: c, running: running, next: next, held: held}
+	name    string
+	was, is probed
 }
 
 // candidate identifies a module with the options that decide what it answers.
@@ -113,83 +138,128 @@ func (o *Options) candidate(m *guest.Module) guest.Candidate {
 	return guest.Candidate{Source: o.source(), Module: m, Settings: o.identity(m)}
 }
 
-// compareAll tries the names that the node holds. The time of the trial only keeps further
-// names from beginning, or a version that hangs would have lost none.
+// compareAll tries the names that the node holds, the list, the first sync of the watch, and names
+// that nobody has asked for yet. The held names are measured alone too, so that the others hide no loss.
 func (t *comparing) compareAll(ctx context.Context) {
-	records := t.held.Sample(guest.TrialNames, func(k registry.Key) bool { return k.Registry == t.Name })
-	began := time.Now()
+	t.records = map[string]*registry.Record{}
+	for _, rec := range t.held.Sample(guest.TrialNames, func(k registry.Key) bool { return k.Registry == t.Name }) {
+		t.records[rec.Key.Name] = rec
+	}
 	t.outdate()
-	for _, rec := range records {
-		if !t.compare(ctx, rec) || time.Since(began) > min(t.next.limit(guest.TrialTime), pollTime) {
+	t.compareNames(ctx, slices.Sorted(maps.Keys(t.records)), "names")
+	t.Unanswered = len(t.records) > 0 && t.Compared == 0
+	if !t.running.onTrial { // a second watch would disturb it
+		return
+	}
+	others := slices.DeleteFunc(t.compareCalls(ctx), func(name string) bool { return t.records[name] != nil })
+	if !t.running.OnlyPolls() || !t.next.OnlyPolls() { // or the watch has shown all that lookups would
+		t.compareNames(ctx, spread(others, guest.TrialNames-len(t.records)), "held and listed names")
+	}
+}
+
+// spread returns up to n names, taken evenly from a list.
+func spread(names []string, n int) (some []string) {
+	n = min(n, len(names))
+	for i := range n {
+		some = append(some, names[i*len(names)/n])
+	}
+	return some
+}
+
+// compareNames looks up some names, and measures the losses of all lookups so far. The time of the
+// trial only keeps further names from beginning, or a version that hangs would have lost none.
+func (t *comparing) compareNames(ctx context.Context, names []string, unit string) {
+	before := len(t.answers)
+	for _, name := range names {
+		if t.ended || t.spent > min(t.next.limit(guest.TrialTime), pollTime) {
 			break
 		}
+		began := time.Now()
+		t.ended = !t.compare(ctx, name)
+		t.spent += time.Since(began)
 	}
-	t.Unanswered = len(records) > 0 && t.Compared == 0
+	if len(t.answers) == before {
+		return
+	}
+	tally := &loss.Tally{Unit: unit}
 	for _, a := range t.answers {
-		if a.Change == guest.ChangeFails || a.Change == guest.ChangeUnreached && t.Unsteady {
-			continue
+		excused := a.is.change == guest.ChangeUnreached && t.Unsteady
+		if !excused && a.is.change != guest.ChangeFails { // a failure is a refusal by itself
+			count(tally, a.name, a.was, a.is)
 		}
-		t.MeasureOne("names", a.Change == guest.ChangeVanishes || a.Change == guest.ChangeUnreached, a.Difference)
-		t.Measure(registry.PluginLoss{What: "instances", Lost: a.had - a.has, Of: a.had}, a.Difference)
 	}
+	t.Measure(tally)
 }
 
 // outdate keeps further answers from sharing what has been downloaded so far.
 func (t *comparing) outdate() {
 	t.running.current.Load().outdate()
+	t.next.current.Load().outdate()
 	t.outdated = time.Now()
 }
 
-// differ describes two answers, and reports whether they differ.
-func (t *comparing) differ(a, b probed) (inA, inB string, differ bool) {
-	if a.text != b.text || !t.whole || a.rec == nil || b.rec == nil {
-		return a.text, b.text, a.text != b.text
-	}
-	inA, inB = firstDifference(a.rec, b.rec)
-	return inA, inB, inA != inB
-}
-
-// A probed is the answer of one version for one name.
+// A probed is the answer of one version for one name. The zero value says that it is not found.
 type probed struct {
-	text    string
-	change  guest.Change     // what it would be if the other version had instances
 	rec     *registry.Record // nil: it has none
-	overran bool             // the guest was still working when its time was over
+	text    string
+	change  guest.Change // ChangeFails or ChangeUnreached if the call has failed
+	overran bool         // the guest was still working when its time was over
 }
 
-// instances returns how many the answer has.
-func (p probed) instances() int {
-	if p.rec == nil {
-		return 0
+const notFound = "not found"
+
+// found describes a record, which may be nil, by its instances.
+func found(rec *registry.Record) probed {
+	if rec == nil {
+		return probed{text: notFound}
 	}
-	return len(p.rec.Instances)
+	ids := make([]string, len(rec.Instances))
+	for i := range rec.Instances {
+		ids[i] = rec.Instances[i].ID
+	}
+	slices.Sort(ids)
+	return probed{rec: rec, text: "instances [" + strings.Join(ids, " ") + "]"}
+}
+
+func (p probed) losesTo(next probed) loss.Change { return loss.Compare(p.rec, next.rec) }
+
+func count(tally *loss.Tally, name string, was, is probed) loss.Change {
+	if is.rec == nil {
+		return tally.AddFailure(name, was.rec, cmp.Or(is.text, notFound))
+	}
+	return tally.Add(name, was.rec, is.rec)
 }
 
 // compare tries one name, and reports whether the trial goes on. To spare the registry,
 // it asks the running version only if the new one does not confirm the held record.
-func (t *comparing) compare(ctx context.Context, held *registry.Record) (goOn bool) {
-	is, ok := t.ask(ctx, t.next, held)
+func (t *comparing) compare(ctx context.Context, name string) (goOn bool) {
+	is, ok := t.ask(ctx, t.next, name)
 	if !ok {
 		return false
 	}
-	was := found(held, held)
-	if _, _, differ := t.differ(was, is); differ {
-		if was, ok = t.ask(ctx, t.running, held); !ok {
+	held := found(t.records[name])
+	was := held
+	if inHeld, inNew := difference(held, is); inHeld != inNew || held.rec == nil {
+		if was, ok = t.ask(ctx, t.running, name); !ok {
 			return false
 		}
 	}
 	if was.change == guest.ChangeUnreached {
-		t.Unsteady = true
-		t.unanswered++
-		return t.unanswered < mostUnanswered
+		if t.Unsteady = true; is.change != "" || held.rec == nil {
+			t.unanswered++
+			return t.unanswered < mostUnanswered
+		}
+		was = held // the former address is down, so this is what clients get
 	}
-	if was.change != guest.ChangeDiffers {
+	if was.rec == nil {
 		return true
 	}
-	if is.change != guest.ChangeDiffers || is.instances() < was.instances() { // the registry may have changed or recovered between the two calls
+	if was.losesTo(is).Loses() { // the registry may have changed or recovered between the two calls
 		first := is
-		t.outdate() // or its older download would make losses of the registry's changes
-		if is, ok = t.ask(ctx, t.next, held); !ok {
+		if t.lossy < mostOutdated {
+			t.outdate() // or its older download would make losses of the registry's changes
+		}
+		if is, ok = t.ask(ctx, t.next, name); !ok {
 			return false
 		}
 		if first.overran && is.overran { // the registry has answered in between
@@ -197,17 +267,24 @@ func (t *comparing) compare(ctx context.Context, held *registry.Record) (goOn bo
 		}
 	}
 	t.Compared++
-	before, after, differ := t.differ(was, is)
-	d := guest.Difference{Key: held.Key, Change: is.change, Running: before, New: after}
-	if t.answers = append(t.answers, answered{d, was.instances(), is.instances()}); differ {
+	t.answers = append(t.answers, answered{name, was, is})
+	d := guest.Difference{Key: registry.Key{Registry: t.Name, Name: name}, Change: cmp.Or(is.change, guest.ChangeDiffers)}
+	lost := was.losesTo(is)
+	if lost.Loses() {
+		t.lossy++
+	}
+	if lost.Gone && is.change == "" {
+		d.Change = guest.ChangeVanishes
+	}
+	if d.Running, d.New = difference(was, is); d.Running != d.New {
 		t.Differences = append(t.Differences, d)
 	}
 	return !is.overran || is.change != guest.ChangeFails // further names would only prolong the refusal
 }
 
-// ask looks up the name of a record, and does not count a failure. It returns false if
+// ask looks up a name, and does not count a failure. It returns false if
 // the trial has ended, or the registry is down.
-func (t *comparing) ask(trial context.Context, a *Adapter, held *registry.Record) (p probed, ok bool) {
+func (t *comparing) ask(trial context.Context, a *Adapter, name string) (p probed, ok bool) {
 	ctx, end := context.WithTimeout(trial, a.limit(guest.TrialTime))
 	defer end()
 	if ctx, ok = t.held.AwaitTurn(ctx, a.options.Name); !ok {
@@ -219,13 +296,13 @@ func (t *comparing) ask(trial context.Context, a *Adapter, held *registry.Record
 		ctx = registry.ReadThroughSince(ctx, t.outdated)
 	}
 	ctx, _ = registry.MeterAge(ctx) // so that one download may answer for all names
-	rec, err := a.lookUp(ctx, held.Key.Name, nil)
+	rec, err := a.lookUp(ctx, name, nil)
 	switch {
 	case err == nil:
-		a.settle(rec, releasesOf(held))
-		return found(rec, held), true
+		a.settle(rec, releasesOf(t.records[name]))
+		return found(rec), true
 	case errors.Is(err, registry.ErrNotFound):
-		return probed{text: "not found", change: guest.ChangeVanishes}, true
+		return found(nil), true
 	}
 	f := guest.Fail("broken", err)
 	errors.As(err, &f)
@@ -234,19 +311,4 @@ func (t *comparing) ask(trial context.Context, a *Adapter, held *registry.Record
 		p.change = guest.ChangeFails
 	}
 	return p, trial.Err() == nil
-}
-
-// found describes a record by its instances. One that has lost all those of the held
-// record is as good as not found.
-func found(rec, held *registry.Record) probed {
-	ids := make([]string, len(rec.Instances))
-	for i := range rec.Instances {
-		ids[i] = rec.Instances[i].ID
-	}
-	slices.Sort(ids)
-	p := probed{text: "instances [" + strings.Join(ids, " ") + "]", change: guest.ChangeDiffers, rec: rec}
-	if len(ids) == 0 && len(held.Instances) > 0 {
-		p.change = guest.ChangeVanishes
-	}
-	return p
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/model/loss"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -16,13 +17,17 @@ import (
 type handlerTrial struct {
 	guest.Comparison
 	old, next *handlerProbe
-	meant     bool // only the configuration has changed, so the operator has asked for the losses
 	overran   bool // a call of the new version has used up its time, as further ones would
+
+	// Refusals are a guard's job, and a revoked key may be in every sampled request. So they have
+	// a tally of their own, which stops a version only if the operator has set a limit.
+	served, admitted loss.Tally
 }
 
 // compareHandlers gives both versions the sampled reads, and the inputs that the cache holds.
 func compareHandlers(ctx context.Context, o *Options, running, next *handling) guest.Comparison {
-	t := &handlerTrial{Comparison: guest.NewComparison(running.Module, o.candidate(next.Module)), meant: running.Module.Same(next.Module)}
+	t := &handlerTrial{Comparison: guest.NewComparison(running.Module, o.candidate(next.Module))}
+	t.served, t.admitted = loss.Tally{Unit: "requests"}, loss.Tally{Unit: "admitted requests", MayDeny: true}
 	list := slices.DeleteFunc(running.reads.recent(), func(r *read) bool { return !registry.MatchAnyPath(o.Services, r.path) })
 	if len(list) == 0 {
 		return t.Comparison
@@ -45,6 +50,7 @@ func compareHandlers(ctx context.Context, o *Options, running, next *handling) g
 			t.compare(ctx, r)
 		}
 	}
+	t.Measure(&t.admitted, &t.served)
 	return t.Comparison
 }
 
@@ -66,9 +72,9 @@ func (t *handlerTrial) compare(ctx context.Context, r *read) {
 	if !is.failed() {
 		d.Change = t.accessChange(ctx, r, &was, &is)
 	}
-	measures := was.served() && !is.failed() && !t.meant
+	measures := was.served() && !is.failed()
 	if measures {
-		t.measureRefusal(d)
+		t.admitted.AddResponse(d.Key.Name, d.Change == guest.ChangeRefuses, d.New)
 	}
 	switch how := is.differs(&was); {
 	case is.failed():
@@ -77,14 +83,14 @@ func (t *handlerTrial) compare(ctx context.Context, r *read) {
 	case how == "":
 	case was.volatile || is.volatile || !t.steady(ctx, r, &was):
 		return
-	case was.served() && !is.served() && !t.meant:
+	case was.served() && !is.served(), is.emptiedUnlike(&was):
 		d.Change = guest.ChangeVanishes
 	default:
 		d.Change, d.New = guest.ChangeDiffers, d.New+how
 	}
 	t.Requests++
 	if measures {
-		t.MeasureOne("requests", d.Change == guest.ChangeVanishes, d)
+		t.served.AddResponse(d.Key.Name, d.Change == guest.ChangeVanishes, d.New)
 	}
 	if d.Change != "" {
 		t.Differences = append(t.Differences, d)
@@ -108,16 +114,6 @@ func (t *handlerTrial) accessChange(ctx context.Context, r *read, was, is *respo
 	return change
 }
 
-// measureRefusal counts refusals as a usual loss. They are a guard's job, and a revoked key may be in
-// every sampled request, so they stop a version only if the operator has set a limit.
-func (t *handlerTrial) measureRefusal(d guest.Difference) {
-	l := registry.PluginLoss{What: "admitted requests", Of: 1, Usual: true}
-	if d.Change == guest.ChangeRefuses {
-		l.Lost = 1
-	}
-	t.Measure(l, d)
-}
-
 // steady reports whether the running version gives the same response once more. Otherwise
 // an input has changed meanwhile, or the guest counts its requests.
 func (t *handlerTrial) steady(ctx context.Context, r *read, was *response) bool {
@@ -129,6 +125,11 @@ func (t *handlerTrial) steady(ctx context.Context, r *read, was *response) bool 
 func (r *response) failed() bool { return r.err != nil || r.status == http.StatusInternalServerError }
 
 func (r *response) served() bool { return r.status < http.StatusBadRequest }
+
+// emptiedUnlike reports whether r claims to be the content that the other response has, and has none.
+func (r *response) emptiedUnlike(other *response) bool {
+	return r.status == http.StatusOK && other.status == http.StatusOK && r.length == 0 && other.length > 0
+}
 
 // refusesUnlike reports whether r turns away a request that the other response lets in. A handler that gives
 // verdicts may refuse with any redirect or client error. For the others, only 401 and 403 are no mistake.

@@ -47,19 +47,13 @@ type Comparison struct {
 	Candidate Candidate // the new version
 
 	running  *Module
-	losses   []*measured
+	losses   []registry.PluginLoss
 	stranger string // says that the new version is of another plugin; "": it is not, or nobody has asked
 }
 
 // NewComparison returns a comparison without differences.
 func NewComparison(running *Module, next Candidate) Comparison {
 	return Comparison{Kind: next.Source.Kind, Name: next.Source.Name, Running: running.Version(), New: next.Module.Version(), Candidate: next, running: running}
-}
-
-// A measured is a loss, with the differences that make it up.
-type measured struct {
-	registry.PluginLoss
-	by []Difference
 }
 
 // A Difference is about one name for which the running version has an answer.
@@ -77,31 +71,17 @@ type Change string
 const (
 	ChangeFails     Change = "fails"     // by its own fault
 	ChangeUnreached Change = "unreached" // it gets no answer from the registry
-	ChangeVanishes  Change = "vanishes"  // it does not find the name, denies it, or leaves no instance
+	ChangeVanishes  Change = "vanishes"  // it does not find the name, denies it, or leaves no usable instance
 	ChangeAdmits    Change = "admits"    // a handler lets in a request that the running version refuses
 	ChangeRefuses   Change = "refuses"   // the reverse
 	ChangeDiffers   Change = "differs"
 )
 
-// Measure adds one answer to the loss of the same name. d says how the answer differs.
-func (c *Comparison) Measure(l registry.PluginLoss, d Difference) {
-	i := slices.IndexFunc(c.losses, func(m *measured) bool { return m.What == l.What })
-	if i < 0 {
-		i, c.losses = len(c.losses), append(c.losses, &measured{PluginLoss: registry.PluginLoss{What: l.What, Usual: l.Usual}})
+// Measure adds the losses of finished tallies.
+func (c *Comparison) Measure(tallies ...*loss.Tally) {
+	for _, t := range tallies {
+		c.losses = append(c.losses, t.Losses()...)
 	}
-	m := c.losses[i]
-	if m.Of += l.Of; l.Lost > 0 {
-		m.Lost, m.by = m.Lost+l.Lost, append(m.by, d)
-	}
-}
-
-// MeasureOne is [Comparison.Measure] for an answer that is lost as a whole, or not at all.
-func (c *Comparison) MeasureOne(what string, lost bool, d Difference) {
-	l := registry.PluginLoss{What: what, Of: 1}
-	if lost {
-		l.Lost = 1
-	}
-	c.Measure(l, d)
 }
 
 // Measured reports whether the trial had real answers by which a loss would show.
@@ -126,6 +106,9 @@ func (c *Comparison) Refusal() error {
 		hint = ", and otherwise take the new settings out of the file, because a restart applies them"
 	} else if c.Candidate.isHandler() {
 		hint = ", and otherwise put the former version back, because a restart takes the file"
+	}
+	if c.Kind != KindAdapter {
+		hint += "; until then, clients keep the access that they have now"
 	}
 	return fmt.Errorf("%s; if that is meant, reload with --force (force=true in the API)%s", why, hint)
 }
@@ -155,9 +138,9 @@ func (c *Comparison) failures(ofNames bool, compared int, what string) string {
 // lossList never returns nil, which stands for a release that measures no losses.
 func (c *Comparison) lossList() []registry.PluginLoss {
 	list := make([]registry.PluginLoss, len(c.losses))
-	for i, m := range c.losses {
-		list[i] = m.PluginLoss
-		list[i].Presumed, list[i].Examples = c.Presumed, outbound.Redact(examples(m.by))
+	for i, l := range c.losses {
+		l.Presumed, l.Examples = c.Presumed, outbound.Redact(l.Examples)
+		list[i] = l
 	}
 	return list
 }
