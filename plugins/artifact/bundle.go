@@ -70,7 +70,7 @@ func ReadModule(path string) ([]byte, error) {
 		return nil, fmt.Errorf("%s is a folder: a module in it expected, a .wasm or .js", path)
 	}
 	if info.Size() > MaxModule {
-		return nil, fmt.Errorf("%s: %d bytes, at most %d expected: strip its symbols, as edgecache plugin build does, or leave out a large library", path, info.Size(), MaxModule)
+		return nil, fmt.Errorf("%s: %d bytes, at most %d expected: strip its debug information, as edgecache plugin build does, or leave out a large library", path, info.Size(), MaxModule)
 	}
 	return os.ReadFile(path)
 }

@@ -32,6 +32,9 @@ var cargo = toolchain{
 			"CARGO_PROFILE_RELEASE_PANIC=abort", "CARGO_PROFILE_RELEASE_LTO=true", "CARGO_PROFILE_RELEASE_STRIP=debuginfo", "CARGO_PROFILE_RELEASE_OPT_LEVEL=" + b.rustLevel(),
 			ofTarget + "_RUSTFLAGS=" + strings.Join(b.rustFlags(), " "),
 		}
+		if theirs, ok := os.LookupEnv("RUSTFLAGS"); ok { // Cargo would take them in place of ours
+			environ = append(environ, "RUSTFLAGS="+strings.Join(append(b.rustFlags(), theirs), " "))
+		}
 		if linker := rustLinker(); linker != "" {
 			environ = append(environ, ofTarget+"_LINKER="+linker)
 		}

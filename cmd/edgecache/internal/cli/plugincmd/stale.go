@@ -68,12 +68,12 @@ func (b *pluginBuild) standsForUsual(tool *toolchain, path, found string) bool {
 	if path != b.dir && !isSamePath(path, b.source) {
 		return false
 	}
-	if found == "" || isFile(b.usualModule(tool)) {
+	if found == "" || path == b.dir && isFile(b.usualModule(tool)) {
 		return true
 	}
-	text, _ := os.ReadFile(found) // the command reports what it cannot read
-	if isSamePath(found, b.source) {
-		return !script.IsPath(found) || importing.Match(text)
+	text, _ := os.ReadFile(found)    // the command reports what it cannot read
+	if isSamePath(found, b.source) { // a script that needs no other file is a module itself
+		return !script.IsPath(found) || importing.Match(script.Linked(found, text))
 	}
 	isWorker := script.IsWorker(text) && tool != &bundler && !hasManifest(b.source)
 	return script.IsPath(found) && script.Comment(text) == nil && !isWorker // the configuration of a linter, say

@@ -127,6 +127,17 @@ func TestAModuleOfAnotherToolchainIsTakenAsItIs(t *testing.T) {
 	}
 }
 
+func TestAWorkerInOneFileIsShippedWithoutABuild(t *testing.T) {
+	t.Chdir(t.TempDir())
+	save(t, "wrangler.toml", "main = 'w.js'")
+	save(t, "w.js", "import { env } from 'cloudflare:workers';\nexport default { fetch: () => new Response(env.A) };")
+	says(t, "keygen key", 0, "")
+	says(t, "sign . --key key", 0, "w.js.sig")
+	says(t, "build .", 0, "")
+	says(t, "sign . --key key", 0, "w.bundle.js.sig")
+	says(t, "sign w.js --key key", 0, "w.js.sig")
+}
+
 func TestWhichChangesMakeABundleStale(t *testing.T) {
 	for _, c := range []struct{ main, bundle, wrangler string }{
 		{"f.ts", "f.bundle.js", ""}, {"f.js", "f.bundle.js", ""}, {"src/f.ts", "src/f.bundle.js", "main = 'src/f.ts'\n"},
