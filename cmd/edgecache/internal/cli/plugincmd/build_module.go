@@ -94,7 +94,7 @@ func (b *pluginBuild) compile(ctx context.Context, std streams, t *toolchain, us
 	}
 	c := &compilation{pluginBuild: b}
 	c.args, c.environ = t.command(program, b)
-	if b.note != "" {
+	if b.note != "" && b.sources == nil { // once, if the build is repeated
 		fmt.Fprintln(std.err, "note:", b.note)
 	}
 	fmt.Fprintln(std.out, strings.Join(slices.Concat(c.environ, c.args), " "))
