@@ -7,7 +7,8 @@ import (
 
 // maxPart bounds the code in each part of a module that is validated. Only the
 // last function may go beyond it. Validation needs more than a hundred times as
-// much memory as the code.
+// much memory as the code. A local costs as much as an instruction, so it counts as
+// a byte, although five bytes can declare thousands.
 const maxPart = 1 << 20
 
 // Plain returns parts of the original module, so that each can be validated
@@ -38,11 +39,21 @@ func (m module) part(from int) (part []byte, next int) {
 		body := r.take(int(r.u32()))
 		if i < from || i >= next {
 			body = []byte{0, opUnreachable, opEnd}
-		} else if size += len(body); size > maxPart {
+		} else if size += len(body) + localsOf(body); size > maxPart {
 			next = i + 1
 		}
 		code = append(binary.AppendUvarint(code, uint64(len(body))), body...)
 	}
 	m.parts[sectionCode] = code
 	return m.join(len(code)), next
+}
+
+// localsOf returns how many locals the body of a function declares.
+func localsOf(body []byte) (n int) {
+	r := &reader{b: body}
+	for range r.count() {
+		n += int(r.u32())
+		r.byte()
+	}
+	return n
 }

@@ -2,6 +2,7 @@ package fuel_test
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 
 	"github.com/tetratelabs/wazero"
@@ -48,5 +49,14 @@ func TestPartsAreValidIfTheModuleIs(t *testing.T) {
 		if !bytes.Equal(part, wasm([]byte{0, 0x0b}, nil)) {
 			t.Errorf("a small module has become %x", part)
 		}
+	}
+}
+
+func TestASmallModuleWithManyLocalsIsValidatedInParts(t *testing.T) {
+	const functions = 300
+	body := sized(append(append([]byte{1}, uleb(10_000)...), 0x7f, 0x0b))
+	module := wasm(nil, map[byte][]byte{3: append(uleb(functions), repeat([]byte{0}, functions)...), 10: append(uleb(functions), repeat(body, functions)...)})
+	if parts := slices.Collect(mustRewrite(t, module).Plain()); len(parts) != 3 {
+		t.Errorf("three million locals are in %d parts, want 3", len(parts))
 	}
 }

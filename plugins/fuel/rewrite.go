@@ -27,7 +27,7 @@ const Most = 1 << 30
 // of what compiling takes, which only a process with limits can bound.
 const (
 	maxBody    = 1 << 20 // bytes of a function
-	maxLocals  = 1_000   // locals of a function, including its parameters
+	maxLocals  = 10_000  // locals of a function, including its parameters; the crate regex has more than 500
 	maxValues  = 1_000   // parameters of a type, and its results
 	maxMutable = 64      // mutable globals, each of which is a variable in each function
 	maxNesting = 10_000  // nested blocks

@@ -54,8 +54,8 @@ func TestWhatIsRefusedAndWhy(t *testing.T) {
 		"the counter, set":  {wasm([]byte{0, 0x41, 0, 0x24, 1, 0x0b}, map[byte][]byte{6: vector(global)}), "global 1 is used, there are 1"},
 		"constant":          {wasm(empty, map[byte][]byte{6: vector([]byte{0x7f, 0, 0x23, 0, 0x0b})}), "reads a global"},
 		"mutable globals":   {wasm(empty, map[byte][]byte{6: append(uleb(65), repeat(global, 65)...)}), "65 mutable globals, at most 64"},
-		"locals":            {wasm([]byte{1, 0xe9, 0x07, 0x7f, 0x0b}, nil), "function 0: more than 1000 locals"},
-		"many locals":       {wasm([]byte{2, 0xff, 0xff, 0xff, 0xff, 0x0f, 0x7f, 0xff, 0xff, 0xff, 0xff, 0x0f, 0x7f, 0x0b}, nil), "more than 1000 locals"},
+		"locals":            {wasm([]byte{1, 0x91, 0x4e, 0x7f, 0x0b}, nil), "function 0: more than 10000 locals"},
+		"many locals":       {wasm([]byte{2, 0xff, 0xff, 0xff, 0xff, 0x0f, 0x7f, 0xff, 0xff, 0xff, 0xff, 0x0f, 0x7f, 0x0b}, nil), "more than 10000 locals"},
 		"results":           {wasm(empty, map[byte][]byte{1: vector(append([]byte{0x60, 0}, sized(repeat([]byte{0x7f}, 1001))...))}), "0 parameters and 1001 results"},
 		"nesting":           {wasm(deep, nil), "nested deeper than 10000"},
 		"labels":            {wasm(append(table, 0x0b), nil), "a br_table has 20000 labels"},
@@ -74,8 +74,8 @@ func TestWhatIsRefusedAndWhy(t *testing.T) {
 		"bodies":            {wasm(empty, map[byte][]byte{3: vector([]byte{0}, []byte{0})}), "2 functions are declared and 1 have a body"},
 		"twice": {append(wasm(empty, nil), section(1, vector([]byte{0x60, 0, 0}))...),
 			"section 1 is not known, or not in its place"},
-		"named": {wasm([]byte{1, 0xe9, 0x07, 0x7f, 0x0b}, map[byte][]byte{0: append(name("name"), append([]byte{1}, sized(vector(append([]byte{0}, name("parse")...)))...)...)}),
-			`function 0 "parse": more than 1000 locals`},
+		"named": {wasm([]byte{1, 0x91, 0x4e, 0x7f, 0x0b}, map[byte][]byte{0: append(name("name"), append([]byte{1}, sized(vector(append([]byte{0}, name("parse")...)))...)...)}),
+			`function 0 "parse": more than 10000 locals`},
 	} {
 		if _, err := fuel.Rewrite(c.binary); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", what, err, c.want)

@@ -69,7 +69,7 @@ func TestABuildFailsIfNoNodeWouldLoadItsModule(t *testing.T) {
 	const manyLocals = "\x00asm\x01\x00\x00\x00\x01\x04\x01\x60\x00\x00\x03\x02\x01\x00\x0a\x07\x01\x05\x01\xff\x7f\x7f\x0b"
 	b := pluginBuild{module: filepath.Join(t.TempDir(), "a.wasm")}
 	save(t, b.module, manyLocals)
-	for size, want := range map[int]string{31 << 20: "a node loads at most 16777216", len(manyLocals): "more than 1000 locals"} {
+	for size, want := range map[int]string{31 << 20: "a node loads at most 16777216", len(manyLocals): "more than 10000 locals"} {
 		if err := b.conclude(streams{}, size); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%d bytes: %v, want %s", size, err, want)
 		}
