@@ -55,7 +55,10 @@ func (h *Host) stage(next guest.Source, back *guest.Source, try func(*guest.Modu
 
 // RecheckAdapter is [adapter.Set.Recheck] for the former version that some options stand for.
 func (h *Host) RecheckAdapter(ctx context.Context, former adapter.Options) (alone, shared bool, err error) {
-	m, err := h.cache.Load(former.Plugin, former.Manifest, former.SHA256)
+	m, err := former.Loaded, error(nil)
+	if m == nil {
+		m, err = h.cache.Load(former.Plugin, former.Manifest, former.SHA256)
+	}
 	if err != nil {
 		return false, false, err
 	}
@@ -64,7 +67,7 @@ func (h *Host) RecheckAdapter(ctx context.Context, former adapter.Options) (alon
 
 // RecheckFilter is [filter.Chain.Recheck] for the former version that some options stand for.
 func (h *Host) RecheckFilter(ctx context.Context, former filter.Options) (uint64, error) {
-	m, err := h.cache.Load(former.Plugin, former.Manifest, former.SHA256)
+	m, err := h.filters.Load(former)
 	if err != nil {
 		return 0, err
 	}

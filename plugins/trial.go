@@ -41,8 +41,13 @@ func (p *Plan) Try(ctx context.Context, adapters []adapter.Options, held guest.H
 	if err := p.host.download(adapters); err != nil {
 		return err
 	}
+	return p.Judge(p.Compare(ctx, adapters, held), adapters)
+}
+
+// Judge is the rest of [Plan.Try] for a caller that has the result of [Plan.Compare].
+func (p *Plan) Judge(found []guest.Comparison, adapters []adapter.Options) error {
 	var errs []error
-	for _, c := range p.Compare(ctx, adapters, held) {
+	for _, c := range found {
 		err := c.Refusal()
 		if err != nil {
 			p.host.cache.KeepRefusal(&c, err)

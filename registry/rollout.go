@@ -2,9 +2,14 @@ package registry
 
 import "time"
 
-// A RolloutRequest asks a node to change the version of a managed plugin on all members.
+// ConfigRollout takes the place of the plugin in a rollout that reloads the configuration of all
+// members. No plugin can have this name.
+const ConfigRollout = "(configuration)"
+
+// A RolloutRequest asks a node to change the version of a managed plugin on all members, or to reload them.
 type RolloutRequest struct {
 	Plugin string
+	Undo   bool // of a reload: end the one that runs, or return from the last one
 
 	// These three are the new version. The module was uploaded before. Without
 	// SHA256 the rollout is a rollback.
@@ -60,12 +65,16 @@ type RolloutNode struct {
 	Outage  bool         `json:"outage,omitempty"`  // the former version fails these calls too, so the registry is to blame
 
 	Compiling string `json:"compiling,omitempty"` // the plugin that the member is compiling, which may be another one
+
+	// These are of a reload. They name keys and entries of the configuration, and never their values.
+	Changes []string `json:"changes,omitempty"`
+	Kept    []string `json:"kept,omitempty"` // what has not gone back, because that could give access back
 }
 
 // The states of a member in a rollout.
 const (
 	NodeAway      = "away"      // it catches up when it returns
-	NodeUnmanaged = "unmanaged" // its file has no such plugin with managed: true
+	NodeUnmanaged = "unmanaged" // its file has no such plugin with managed: true, or its release cannot take part in a reload
 	NodeWaiting   = "waiting"
 	NodeRefused   = "refused"
 	NodeStaged    = "staged"

@@ -123,13 +123,21 @@ func (c *Config) ManagedPlugin(name string) (*filter.Options, *Registry) {
 func (c *Config) PluginSources() (all []guest.Source) {
 	for _, r := range c.Registries {
 		if o, ok := r.Options.(*adapter.Options); ok {
-			all = append(all, guest.Source{Kind: guest.KindAdapter, Name: r.Name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256})
+			all = append(all, adapterSource(r.Name, o))
 		}
 	}
 	for _, f := range c.Filters {
-		all = append(all, guest.Source{Kind: guest.KindFilter, Name: f.Name, Plugin: f.Plugin, Manifest: f.Manifest, SHA256: f.SHA256})
+		all = append(all, filterSource(&f))
 	}
 	return all
+}
+
+func adapterSource(name string, o *adapter.Options) guest.Source {
+	return guest.Source{Kind: guest.KindAdapter, Name: name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256}
+}
+
+func filterSource(f *filter.Options) guest.Source {
+	return guest.Source{Kind: guest.KindFilter, Name: f.Name, Plugin: f.Plugin, Manifest: f.Manifest, SHA256: f.SHA256}
 }
 
 // ManagedSources returns where the managed plugins have their modules, by name.

@@ -25,14 +25,25 @@ var liveKeys = []string{
 // RefuseChanges returns an error that names each changed key that only a
 // restart can change.
 func RefuseChanges(old, next *Config) error {
+	_, errs := refusedChanges(old, next)
+	return errors.Join(errs...)
+}
+
+// NeedRestart returns the keys of [RefuseChanges], without their values.
+func NeedRestart(old, next *Config) []string {
+	keys, _ := refusedChanges(old, next)
+	return keys
+}
+
+func refusedChanges(old, next *Config) (keys []string, errs []error) {
 	was := map[string]any{}
 	for _, l := range old.settings() {
 		if !isLive(l.path) {
 			was[l.path] = plain(l.value)
 		}
 	}
-	var errs []error
 	if old.IsLeaf() != next.IsLeaf() {
+		keys = append(keys, "parent")
 		errs = append(errs, errors.New("parent: the section was added or removed; this needs a restart"))
 	}
 	for _, l := range next.settings() {
@@ -41,9 +52,10 @@ func RefuseChanges(old, next *Config) error {
 		}
 		if is := plain(l.value); !reflect.DeepEqual(was[l.path], is) {
 			errs = append(errs, fmt.Errorf("%s: changed from %v to %v; this needs a restart", l.path, was[l.path], is))
+			keys = append(keys, l.path)
 		}
 	}
-	return errors.Join(errs...)
+	return keys, errs
 }
 
 // Needs returns what would apply the edits that the file has got since its text was applied:
@@ -69,10 +81,16 @@ func (s Source) Needs(applied []byte) string {
 	return registry.NeedsReload
 }
 
-func isLive(path string) bool {
-	return slices.ContainsFunc(liveKeys, func(live string) bool {
-		return path == live || strings.HasPrefix(path, live+".")
-	})
+func isLive(path string) bool { return liveKey(path) != "" }
+
+// liveKey returns the one of liveKeys that covers a path, or "".
+func liveKey(path string) string {
+	for _, live := range liveKeys {
+		if path == live || strings.HasPrefix(path, live+".") {
+			return live
+		}
+	}
+	return ""
 }
 
 // A secretFile is the file of a ${file.PATH} that only a reload reads again.

@@ -17,10 +17,10 @@ import (
 // [registry.Source], [registry.Lister] and [registry.Watcher]. Can tells which
 // of these its module supports. An Adapter is safe for concurrent use.
 type Adapter struct {
+	*lineage
 	set     *Set
 	options Options
 	logger  *slog.Logger
-	stats   guest.Stats
 	current atomic.Pointer[generation]
 	onTrial bool // it runs only for a trial, see Set.scratch
 
@@ -28,10 +28,17 @@ type Adapter struct {
 	changing sync.Mutex     // held during a change of the module, so that there is one at a time
 	ending   sync.WaitGroup // replaced generations whose calls have not ended yet
 
-	mu          sync.Mutex // protects the fields below
-	generations int
-	failed      string // why the last change was refused; "": it was not
-	closed      bool
+	mu         sync.Mutex // protects the fields below
+	generation int
+	failed     string // why the last change was refused; "": it was not
+	closed     bool
+}
+
+// A lineage is shared by an adapter and those that replace it, so that its counts never fall.
+// After a return to an earlier version, its lines and failures say what was wrong with the later one.
+type lineage struct {
+	stats       guest.Stats
+	generations atomic.Int64
 }
 
 // reload loads the module that is now at the adapter's path, and runs it if it
@@ -60,7 +67,8 @@ func (a *Adapter) reload() error {
 
 // take makes g the generation that runs, and ends the old one. mu must be held.
 func (a *Adapter) take(g *generation) {
-	a.generations++
+	a.generation = int(a.generations.Add(1))
+	a.stats.Begin()
 	g.before = a.stats.Called()
 	if old := a.current.Swap(g); old != nil {
 		old.end() // from here on, no watch begins with it
@@ -95,6 +103,9 @@ func (a *Adapter) fallBack(refused error) (g *generation, err error) {
 
 // build compiles a module and starts its first instances.
 func (a *Adapter) build(m *guest.Module) (*generation, error) {
+	if a.lineage == nil { // it replaces no other
+		a.lineage = &lineage{}
+	}
 	out, err := newSender(&m.Manifest, &a.options, &a.stats)
 	if err != nil {
 		return nil, err
@@ -240,7 +251,7 @@ func survives(err error) bool {
 // Status describes the adapter.
 func (a *Adapter) Status() registry.PluginStatus {
 	a.mu.Lock()
-	s := registry.PluginStatus{Name: a.options.Name, Kind: guest.KindAdapter, Generation: a.generations, State: registry.PluginOK, Error: a.failed}
+	s := registry.PluginStatus{Name: a.options.Name, Kind: guest.KindAdapter, Generation: a.generation, State: registry.PluginOK, Error: a.failed}
 	g := a.current.Load()
 	s.Running = g.failures.Counts(a.stats.Called() - g.before + g.unserved.Load())
 	a.mu.Unlock()

@@ -43,6 +43,7 @@ type Options struct {
 	Timeout   time.Duration  `yaml:"-"` // the time limit of one lookup or list; 0: only that of its context
 	Logger    *slog.Logger   `yaml:"-"` // nil: discard
 	Trace     registry.Trace `yaml:"-"` // nil: off
+	Loaded    *guest.Module  `yaml:"-"` // runs in place of what the files have, for one change; nil: they are read
 
 	interpreted bool // run on wazero's interpreter, see Trial
 }
@@ -127,7 +128,7 @@ func (o *Options) pool() int {
 // same reports whether two options have the same configuration.
 func (o *Options) same(p *Options) bool {
 	a, b := *o, *p
-	a.Logger, a.Trace, b.Logger, b.Trace = nil, nil, nil, nil
+	a.Logger, a.Trace, b.Logger, b.Trace, a.Loaded = nil, nil, nil, nil, b.Loaded
 	return reflect.DeepEqual(a, b)
 }
 

@@ -45,9 +45,13 @@ func (s *Set) Open(o Options) (*Adapter, error) {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	a := &Adapter{set: s, options: o, logger: o.Logger, users: 1}
-	a.stats.History = s.history(o.Name)
+	a.options.Loaded = nil
+	former := s.running()[o.Name]
+	if former != nil {
+		a.lineage = former.lineage
+	}
 	f, err := s.read(&o)
-	starts := s.running()[o.Name] == nil
+	starts := former == nil
 	if err == nil && starts {
 		err = s.cache.Refusal(o.candidate(f.module))
 	}
@@ -72,15 +76,6 @@ func (s *Set) Open(o Options) (*Adapter, error) {
 	return a, nil
 }
 
-// history returns the lines and failures that an adapter takes over from the one that it
-// replaces. After a return to an earlier version, they say what was wrong with the later one.
-func (s *Set) history(name string) *guest.History {
-	if a := s.running()[name]; a != nil {
-		return a.stats.History
-	}
-	return &guest.History{}
-}
-
 // files are the files that the options of an adapter name.
 type files struct {
 	module *guest.Module
@@ -92,7 +87,9 @@ func (s *Set) read(o *Options) (f *files, err error) {
 	if f.tls, err = o.TLS.load(); err != nil {
 		return nil, err
 	}
-	f.module, err = s.cache.Load(o.Plugin, o.Manifest, o.SHA256)
+	if f.module = o.Loaded; f.module == nil {
+		f.module, err = s.cache.Load(o.Plugin, o.Manifest, o.SHA256)
+	}
 	return f, err
 }
 
@@ -166,6 +163,14 @@ func (s *Set) Reload(name string) error {
 		return registry.ErrNotFound
 	}
 	return a.reload()
+}
+
+// Module returns the running module of an adapter, or nil.
+func (s *Set) Module(name string) *guest.Module {
+	if a := s.running()[name]; a != nil {
+		return a.current.Load().Module
+	}
+	return nil
 }
 
 // Keys returns the cache keys of the running modules, for [guest.Cache.Prune].

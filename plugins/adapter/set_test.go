@@ -134,3 +134,21 @@ func TestAModuleThatIsBackIsNoFailure(t *testing.T) {
 		t.Errorf("status %+v", s)
 	}
 }
+
+func TestTheCountsOfAnAdapterOutlastItsVersions(t *testing.T) {
+	h := adapterHost(t, plugins.HostOptions{})
+	defer h.Close()
+	o := echoOptions(serve(t, empty))
+	o.Plugin, o.Manifest = copied(t, "echo"), manifest(t, "http: [\"*\"]\n")
+	for o.Pool = 1; o.Pool <= 3; o.Pool++ {
+		a, err := h.OpenAdapter(o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer a.Close()
+		pairOf(t, a, "x-held", "calls")
+		if s := h.Status()[0]; s.Generation != o.Pool || s.Calls != uint64(o.Pool) || s.Running.Calls != 1 {
+			t.Errorf("version %d: %+v", o.Pool, s)
+		}
+	}
+}

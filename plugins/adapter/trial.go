@@ -143,7 +143,7 @@ func (t *Trial) call(ctx context.Context, c *Case) (out Outcome, err error) {
 	case c.Poll != nil:
 		return t.poll(ctx, *c.Poll)
 	}
-	a := &Adapter{}
+	a := &Adapter{lineage: &lineage{}}
 	a.current.Store(t.gen)
 	err = a.with(ctx, func(i *instance) (err error) {
 		out, err = i.try(ctx, c)

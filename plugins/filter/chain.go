@@ -154,7 +154,7 @@ func (c *Chain) publish() {
 		n := registry.NamedFilter{Name: f.name, Filter: f, Generation: f.generations}
 		n.Registries, n.Services = f.options.Registries, f.options.Services
 		g := f.current.Load()
-		n.FailClosed, n.OnlyPrefers = !g.failsOpen.Load(), f.options.onlyPrefers(&g.Module.Manifest)
+		n.FailClosed, n.OnlyPrefers = !g.failsOpen.Load(), f.options.OnlyPrefers(&g.Module.Manifest)
 		n.NeverDenies, n.NeverDrops = !slices.Contains(g.may, guest.MayDeny), !slices.Contains(g.may, guest.MayDrop)
 		n.NeverFinal, n.FallsBack = g.Module.IsScript(), g.least > 0 // the kit of scripts has no final verdict
 		needs := &g.Module.Manifest.Needs

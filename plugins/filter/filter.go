@@ -68,6 +68,10 @@ func (c *change) after() version { return cmp.Or(c.next, c.filter.running()) }
 // prepare builds the generation for some options. If that fails and the filter
 // does not run yet, it builds one of the module that the filter ran last.
 func (f *Filter) prepare(o Options) (*change, error) {
+	if o.Loaded != nil { // a dry run must leave no trace in the status
+		g, err := f.build(o, func() (*guest.Module, error) { return o.Loaded, nil })
+		return &change{filter: f, options: o, next: g}, err
+	}
 	starts := f.running() == nil
 	var configured *guest.Module
 	g, refused := f.build(o, func() (*guest.Module, error) {
@@ -115,9 +119,10 @@ func (c *change) commit() (old version) {
 	if c.next != nil {
 		old = f.running()
 		f.generations++
+		f.stats.Begin()
 	}
-	if old != nil { // a deploy ends an earlier refusal too
-		f.failed = ""
+	if old != nil || f.options.Loaded != nil { // a rollout ends an earlier refusal too
+		f.failed, f.options.Loaded = "", nil
 	}
 	switch v := c.after().(type) {
 	case *generation:

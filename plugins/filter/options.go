@@ -38,6 +38,7 @@ type Options struct {
 	Secrets     []string               `yaml:"-"` // the texts in Config that are secrets, whatever their names
 	Bundle      func() ([]byte, error) `yaml:"-"` // makes a script of the sources at Plugin; nil: Plugin is the module
 	Sources     []string               `yaml:"-"` // the files that Bundle reads, apart from libraries
+	Loaded      *guest.Module          `yaml:"-"` // runs in place of what the files have, for one change; nil: they are read
 
 	keepUnset   bool // the configuration has no min_keep, see Options.least
 	interpreted bool // run on wazero's interpreter, see Trial
@@ -62,15 +63,15 @@ func (o *Options) Choose(texts map[string]string) ([]strictyaml.Field, error) {
 	return strictyaml.Fields(reflect.ValueOf(o).Elem()), nil
 }
 
-// onlyPrefers reports whether neither the manifest nor the options say that the filter hides anything.
-func (o *Options) onlyPrefers(m *guest.Manifest) bool {
+// OnlyPrefers reports whether neither the manifest nor the options say that the filter hides anything.
+func (o *Options) OnlyPrefers(m *guest.Manifest) bool {
 	return m.OnlyPrefers(o.Config) && !o.protects()
 }
 
 // least returns how many instances a verdict must leave. A client can bring about a verdict
 // that leaves none, so by default that gives it all instances only if they are no secret.
 func (o *Options) least(m *guest.Manifest) int {
-	if o.keepUnset && o.onlyPrefers(m) && slices.Contains(m.May, guest.MayDrop) {
+	if o.keepUnset && o.OnlyPrefers(m) && slices.Contains(m.May, guest.MayDrop) {
 		return 1
 	}
 	return o.MinKeep
@@ -78,7 +79,7 @@ func (o *Options) least(m *guest.Manifest) int {
 
 // failsClosed reports whether requests are refused while the filter fails.
 func (o *Options) failsClosed(m *guest.Manifest) bool {
-	return o.OnFailure != "open" && !o.onlyPrefers(m)
+	return o.OnFailure != "open" && !o.OnlyPrefers(m)
 }
 
 // protects reports whether the options say that clients must not get past the filter.
@@ -158,7 +159,7 @@ func (o *Options) grant(m *guest.Manifest) error {
 func (o *Options) same(p *Options) bool {
 	a, b := *o, *p
 	a.Registries, a.Services, a.OnFailure = b.Registries, b.Services, b.OnFailure
-	a.Bundle, b.Bundle, a.Secrets, a.Sources = nil, nil, b.Secrets, b.Sources // the module and Config stand for these
+	a.Bundle, b.Bundle, a.Secrets, a.Sources, a.Loaded = nil, nil, b.Secrets, b.Sources, b.Loaded // the module and Config stand for these
 	return reflect.DeepEqual(a, b) && o.sameSettings(p)
 }
 
@@ -173,6 +174,9 @@ func (o *Options) source() guest.Source {
 }
 
 func (o *Options) load(c *guest.Cache) (*guest.Module, error) {
+	if o.Loaded != nil {
+		return o.Loaded, nil
+	}
 	if o.Bundle == nil {
 		return c.Load(o.Plugin, o.Manifest, o.SHA256)
 	}

@@ -40,7 +40,7 @@ func (s *Source) from() []byte {
 // KeepLast keeps a module that runs, so that a later start finds it.
 func (c *Cache) KeepLast(s Source, m *Module) {
 	files := m.files
-	if m.files = nil; files == nil {
+	if m.files = nil; files == nil || !c.keeps {
 		return
 	}
 	files[lastFrom] = s.from()

@@ -1,7 +1,6 @@
 package guest
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -24,8 +23,7 @@ type Stats struct {
 	timed      atomic.Uint64 // how many calls were timed
 	took       atomic.Uint64 // how many ns they took together
 
-	History *History // set before the first use, if the lines and failures outlast these counts
-	own     History  // otherwise
+	past History
 
 	row atomic.Uint32 // failures since the last success; filters have a breaker that counts them
 
@@ -43,7 +41,7 @@ type History struct {
 	incidents []incident // the newest first
 }
 
-func (s *Stats) history() *History { return cmp.Or(s.History, &s.own) }
+func (s *Stats) history() *History { return &s.past }
 
 func (h *History) recent() []incident {
 	h.mu.Lock()
@@ -86,6 +84,17 @@ func (s *Stats) Time(took time.Duration) {
 	s.took.Add(uint64(took))
 	s.timed.Add(1)
 }
+
+// Begin is called when another generation takes over. It restarts what describes the running
+// one, and leaves the counts as they are.
+func (s *Stats) Begin() {
+	s.Well()
+	s.timed.Store(0)
+	s.took.Store(0)
+}
+
+// FailureKinds are the values of [Failure.Kind].
+var FailureKinds = []string{"broken", "busy", "deadline", "exit", "frame", "fuel", "guest", "output", "trap", "verdict"}
 
 // Failed counts a failure, and returns how many of its kind there were.
 func (s *Stats) Failed(f *Failure) uint64 {
