@@ -37,11 +37,16 @@ func (c *Client) UploadPlugin(ctx context.Context, name string, module []byte) (
 	return sum, nil
 }
 
-// StartRollout begins a deploy, or a rollback if r has no SHA256. The node runs it to its
+const clusterReloadPath = "/v1/cluster/reload"
+
+// StartRollout begins a deploy, or a rollback if r has no SHA256. For the plugin
+// [registry.ConfigRollout], it begins a reload of all members. The node runs the rollout to its
 // end; [Client.Rollout] says how far it has come.
 func (c *Client) StartRollout(ctx context.Context, r registry.RolloutRequest) (registry.Rollout, error) {
 	k := call{method: http.MethodPost, path: pluginPath(r.Plugin, "rollback"), body: map[string]any{"dry_run": r.DryRun, "to_file": r.ToFile}, wait: time.Minute}
-	if r.SHA256 != "" {
+	if r.Plugin == registry.ConfigRollout {
+		k.path, k.body = clusterReloadPath, map[string]any{"dry_run": r.DryRun, "force": r.Force, "undo": r.Undo, "observe": r.Observe.String()}
+	} else if r.SHA256 != "" {
 		body := map[string]any{"sha256": r.SHA256, "manifest": r.Manifest, "signature": r.Signature,
 			"dry_run": r.DryRun, "force": r.Force, "after": r.After, "observe": r.Observe.String()}
 		if r.MaxLoss != "" { // earlier releases refuse the field
@@ -56,6 +61,9 @@ func (c *Client) StartRollout(ctx context.Context, r registry.RolloutRequest) (r
 
 // Rollout returns the last rollout of a plugin that the node has coordinated.
 func (c *Client) Rollout(ctx context.Context, name string) (registry.Rollout, error) {
+	if name == registry.ConfigRollout {
+		return get[registry.Rollout](ctx, c, clusterReloadPath)
+	}
 	return get[registry.Rollout](ctx, c, pluginPath(name, "rollout"))
 }
 

@@ -815,6 +815,51 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/MediaType"}
         "422": {$ref: "#/components/responses/BadConfig"}
+  /v1/cluster/reload:
+    servers: *admin
+    post:
+      tags: [change]
+      operationId: reloadCluster
+      summary: Reload all members, one by one
+      description: Each member checks and tries its own file before any switches. The members go back if one refuses, or if the failures of its plugins rise.
+      security: [{}, {token: [admin]}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                dry_run: {type: boolean, description: Only check and try the files.}
+                force: {type: boolean, description: Switch although a trial refuses a plugin's new version.}
+                observe: {type: string, default: 1m, description: "How long the first member is observed if a plugin changes, at most 1h."}
+                undo: {type: boolean, description: "Undo the reload that runs, and answer with its last report. If none runs, return from the last one."}
+      responses:
+        "202":
+          description: The reload has begun. `GET` says how far it has come.
+          headers: *json_headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/Rollout"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/MediaType"}
+        "422": {$ref: "#/components/responses/BadConfig"}
+    get:
+      tags: [inspect]
+      operationId: clusterReload
+      summary: The last reload of the cluster that this node has coordinated since its start
+      security: [{}, {token: [admin]}]
+      responses:
+        "200":
+          description: Its report, in which the plugin is `(configuration)`.
+          headers: *json_headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/Rollout"}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
   /v1/status:
     servers: *admin
     get:
@@ -3719,6 +3764,8 @@ components:
               warning: {type: string, description: Says that the share of failed calls is higher than before.}
               outage: {type: boolean, description: "The former version fails these calls too, so the registry is to blame."}
               compiling: {type: string, description: The plugin that the member is compiling.}
+              changes: {type: array, items: {type: string}, description: The keys and entries that a reload changes.}
+              kept: {type: array, items: {type: string}, description: "Those that have not gone back, because that could restore access."}
               trial: {$ref: "#/components/schemas/PluginTrial"}
     PluginTrial:
       type: object

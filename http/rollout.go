@@ -15,7 +15,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// Rollouts changes the versions of managed plugins on all members. The client gets the
+// Rollouts changes the versions of managed plugins on all members, or reloads them. The client gets the
 // texts of its errors.
 type Rollouts interface {
 	// Upload takes the next piece of a module.
@@ -61,6 +61,15 @@ func decodeAs(into any, expected string) fieldDecoder {
 	}
 }
 
+func decodeObserve(into *time.Duration) fieldDecoder {
+	return func(raw []byte, path string) error {
+		if *into = 0; string(raw) == `"0s"` {
+			return nil
+		}
+		return decodeDuration(into, mostObserve)(raw, path)
+	}
+}
+
 // uploadPlugin answers POST /v1/plugins/{name}/upload.
 func (s *Server) uploadPlugin(c *call) error {
 	var sum string
@@ -80,13 +89,7 @@ func (s *Server) uploadPlugin(c *call) error {
 
 // deployPlugin answers POST /v1/plugins/{name}/deploy.
 func (s *Server) deployPlugin(c *call) error {
-	r := registry.RolloutRequest{Observe: usualObserve}
-	observe := func(raw []byte, path string) error {
-		if r.Observe = 0; string(raw) == `"0s"` {
-			return nil
-		}
-		return decodeDuration(&r.Observe, mostObserve)(raw, path)
-	}
+	r := registry.RolloutRequest{Plugin: strings.Clone(c.name), Observe: usualObserve}
 	maxLoss := func(raw []byte, path string) error {
 		if err := decodeString(&r.MaxLoss)(raw, path); err != nil {
 			return errors.New(`a share in a string expected, as in "10%"`)
@@ -96,7 +99,7 @@ func (s *Server) deployPlugin(c *call) error {
 	}
 	err := s.readRollout(c, map[string]fieldDecoder{
 		"sha256": decodeString(&r.SHA256), "manifest": decodeAs(&r.Manifest, "base64"), "signature": decodeAs(&r.Signature, "base64"),
-		"dry_run": decodeBool(&r.DryRun), "force": decodeBool(&r.Force), "after": decodeString(&r.After), "observe": observe, "max_loss": maxLoss,
+		"dry_run": decodeBool(&r.DryRun), "force": decodeBool(&r.Force), "after": decodeString(&r.After), "observe": decodeObserve(&r.Observe), "max_loss": maxLoss,
 	})
 	if err != nil {
 		return err
@@ -109,7 +112,7 @@ func (s *Server) deployPlugin(c *call) error {
 
 // rollBackPlugin answers POST /v1/plugins/{name}/rollback.
 func (s *Server) rollBackPlugin(c *call) error {
-	r := registry.RolloutRequest{Force: true} // only a dry run has trials, and they are for information
+	r := registry.RolloutRequest{Plugin: strings.Clone(c.name), Force: true} // only a dry run has trials, and they are for information
 	if err := s.readRollout(c, map[string]fieldDecoder{"dry_run": decodeBool(&r.DryRun), "to_file": decodeBool(&r.ToFile)}); err != nil {
 		return err
 	}
@@ -117,6 +120,21 @@ func (s *Server) rollBackPlugin(c *call) error {
 		return s.startRollout(c, r, "to the file's module")
 	}
 	return s.startRollout(c, r, "to the version before")
+}
+
+// reloadCluster answers POST /v1/cluster/reload.
+func (s *Server) reloadCluster(c *call) error {
+	r := registry.RolloutRequest{Plugin: registry.ConfigRollout, Observe: usualObserve}
+	err := s.readRollout(c, map[string]fieldDecoder{"dry_run": decodeBool(&r.DryRun), "force": decodeBool(&r.Force), "undo": decodeBool(&r.Undo), "observe": decodeObserve(&r.Observe)})
+	switch {
+	case err != nil:
+		return err
+	case r.Undo:
+		return s.startRollout(c, r, "to the configuration before")
+	case r.Force && !r.DryRun:
+		return s.startRollout(c, r, "to the files, forced")
+	}
+	return s.startRollout(c, r, "to the files")
 }
 
 func (s *Server) startRollout(c *call, r registry.RolloutRequest, detail string) error {
@@ -127,7 +145,7 @@ func (s *Server) startRollout(c *call, r registry.RolloutRequest, detail string)
 	} else if r.MaxLoss != "" {
 		detail += ", max loss " + r.MaxLoss
 	}
-	r.Plugin, c.tell().Detail = strings.Clone(c.name), detail
+	c.tell().Detail = detail
 	report, err := s.deps.Rollouts.Start(s.base, r)
 	if err != nil {
 		s.logChange(c, "plugin rollout refused", "plugin", r.Plugin, "error", err)
@@ -139,16 +157,21 @@ func (s *Server) startRollout(c *call, r registry.RolloutRequest, detail string)
 }
 
 // pluginRollout answers GET /v1/plugins/{name}/rollout.
-func (s *Server) pluginRollout(c *call) error {
+func (s *Server) pluginRollout(c *call) error { return s.reportRollout(c, c.name) }
+
+// clusterReload answers GET /v1/cluster/reload.
+func (s *Server) clusterReload(c *call) error { return s.reportRollout(c, registry.ConfigRollout) }
+
+func (s *Server) reportRollout(c *call, plugin string) error {
 	if err := noParameters(c); err != nil {
 		return err
 	}
 	if s.deps.Rollouts != nil {
-		if report, ok := s.deps.Rollouts.Report(c.name); ok {
+		if report, ok := s.deps.Rollouts.Report(plugin); ok {
 			return writeJSON(c, fasthttp.StatusOK, report)
 		}
 	}
-	return problem.NoSuchRollout.Because("this node has coordinated no rollout of %q since its start", c.name)
+	return problem.NoSuchRollout.Because("this node has coordinated no rollout of %q since its start", plugin)
 }
 
 // pluginVersions answers GET /v1/plugin-versions.

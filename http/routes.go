@@ -52,6 +52,8 @@ var adminRoutes = []route{
 	{"POST", "/v1/freeze", auth.ScopeAdmin, classAdmin, (*Server).freeze},
 	{"POST", "/v1/unfreeze", auth.ScopeAdmin, classAdmin, (*Server).unfreeze},
 	{"POST", "/v1/config/reload", auth.ScopeAdmin, classAdmin, (*Server).reload},
+	{"POST", "/v1/cluster/reload", auth.ScopeAdmin, classAdmin, (*Server).reloadCluster},
+	{"GET", "/v1/cluster/reload", auth.ScopeAdmin, classAdmin, (*Server).clusterReload},
 	{"GET", "/v1/status", auth.ScopeRead, classAdmin, (*Server).status},
 	{"GET", "/v1/members", auth.ScopeRead, classAdmin, (*Server).members},
 	{"GET", "/v1/fleet", auth.ScopeRead, classAdmin, (*Server).fleet},

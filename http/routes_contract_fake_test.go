@@ -407,7 +407,7 @@ func (n *contractNode) deps() http.Deps {
 			return []registry.MemberStatus{{Name: "edge-1", State: "alive", Address: "127.0.0.1:7402", Synced: true}}
 		},
 		Forget:   n.forget,
-		Rollouts: contractRollouts{},
+		Rollouts: contractRollouts{cold: !n.ready.Load()},
 		Freezes:  contractFreezes{},
 		Join: func(_ context.Context, address string) error {
 			if address != "b-1:7402" {

@@ -9,8 +9,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// contractRollouts knows a rollout of the plugin "zone". Its errors repeat what it was asked.
-type contractRollouts struct{}
+// contractRollouts knows a rollout of the plugin "zone", and a reload unless it is cold. Its errors repeat what it was asked.
+type contractRollouts struct{ cold bool }
 
 func (contractRollouts) Upload(_ string, offset int, _ []byte) error {
 	if offset != 0 {
@@ -21,18 +21,19 @@ func (contractRollouts) Upload(_ string, offset int, _ []byte) error {
 
 func (f contractRollouts) Start(_ context.Context, r registry.RolloutRequest) (registry.Rollout, error) {
 	report, ok := f.Report(r.Plugin)
-	if !ok {
+	if !ok || r.Undo {
 		return report, errors.New("observe " + r.Observe.String())
 	}
 	return report, nil
 }
 
-func (contractRollouts) Report(plugin string) (registry.Rollout, bool) {
+func (f contractRollouts) Report(plugin string) (registry.Rollout, bool) {
 	trial := &registry.PluginTrial{Names: 1, Calls: []string{"list"}, Differing: 1, Refusal: "it fails", Fault: "it fails",
 		Losses: []registry.PluginLoss{{What: "instances", Lost: 1, Of: 2, Usual: true, Examples: "web"}}, Differences: []registry.PluginDifference{
 			{Registry: "consul", Service: "web", Request: "zone", Change: "fails", Running: "instances [a]", New: "trap"}}}
 	return registry.Rollout{ID: "1", Plugin: plugin, Coordinator: "edge-1", State: registry.RolloutUndone, Error: "failures rose", Sequence: 1,
-		Nodes: []registry.RolloutNode{{Name: "edge-1", State: registry.NodeReturned, Error: "failures rose", Running: "a", New: "b", Trial: trial}}}, plugin == "zone"
+		Nodes: []registry.RolloutNode{{Name: "edge-1", State: registry.NodeReturned, Error: "failures rose", Running: "a", New: "b", Trial: trial,
+			Changes: []string{"http.tokens"}, Kept: []string{"http.tokens"}}}}, plugin == "zone" || plugin == registry.ConfigRollout && !f.cold
 }
 
 func (contractRollouts) Versions(context.Context) []registry.PluginVersion {
@@ -57,13 +58,19 @@ var contractRolloutRows = slices.Concat([]contractRow{
 	{at: "open/admin", target: "/v1/plugin-versions?x=1", status: 400, word: "bad-request"},
 	{at: "tokens/admin", target: "/v1/plugin-versions", status: 401, word: "unauthenticated"},
 	{at: "tokens/admin", target: "/v1/plugin-versions", header: bearer + "ci-secret", status: 403, word: "forbidden"},
-}, rolloutRows("upload", `{"sha256":"a","offset":0,"bytes":"AAAA"}`, 200),
-	rolloutRows("deploy", `{"sha256":"a","manifest":"AAAA","signature":"AAAA","dry_run":false,"force":true,"after":"1","max_loss":"10%","observe":"2s"}`, 202),
-	rolloutRows("rollback", `{"dry_run":true,"to_file":true}`, 202))
+	{at: "open/admin", target: "/v1/cluster/reload", header: jsonType, body: `{"undo":true,"observe":"2s"}`, status: 422, word: "bad-config", match: "observe 2s"},
+	{at: "open/admin", target: "/v1/cluster/reload", status: 200, match: `"kept"`},
+	{at: "cold/admin", target: "/v1/cluster/reload", status: 404, word: "not-found"},
+	{at: "open/admin", target: "/v1/cluster/reload?x=1", status: 400, word: "bad-request"},
+	{at: "tokens/admin", target: "/v1/cluster/reload", status: 401, word: "unauthenticated"},
+	{at: "tokens/admin", target: "/v1/cluster/reload", header: bearer + "read-secret", status: 403, word: "forbidden"},
+}, rolloutRows("/v1/cluster/reload", `{"dry_run":true,"force":true,"undo":false,"observe":"2s"}`, 202),
+	rolloutRows("/v1/plugins/zone/upload", `{"sha256":"a","offset":0,"bytes":"AAAA"}`, 200),
+	rolloutRows("/v1/plugins/zone/deploy", `{"sha256":"a","manifest":"AAAA","signature":"AAAA","dry_run":false,"force":true,"after":"1","max_loss":"10%","observe":"2s"}`, 202),
+	rolloutRows("/v1/plugins/zone/rollback", `{"dry_run":true,"to_file":true}`, 202))
 
 // rolloutRows has the rows that the routes with a body share.
-func rolloutRows(step, body string, status int) []contractRow {
-	target := "/v1/plugins/zone/" + step
+func rolloutRows(target, body string, status int) []contractRow {
 	return []contractRow{
 		{at: "open/admin", target: target + "?x=1", header: jsonType, body: body, status: 400, word: "bad-request"},
 		{at: "open/admin", target: target, header: "Content-Type: text/plain", body: body, status: 415, word: "media-type"},

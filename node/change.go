@@ -25,6 +25,7 @@ type change struct {
 	via     string
 	config  *config.Config    // as the file has it
 	modules map[string]string // the deployed modules that run afterwards, by plugin
+	loaded  guest.Modules     // these run in place of what their files have
 	// only is the one plugin that changes. The files of all others, and those of the servers,
 	// are not read again. The zero value stands for a whole new configuration.
 	only pluginID
@@ -47,7 +48,7 @@ func (c *change) opens(r *config.Registry) bool {
 func (n *Node) apply(ctx context.Context, c change) error {
 	defer n.tellPlugins(c.via, n.plugins.Status())
 	defer n.announcePlugins()
-	next := c.config.WithModules(c.modules)
+	next := c.config.WithModules(c.modules).WithLoaded(c.loaded)
 	filters, err := n.preparePlugins(ctx, &c, next)
 	if err != nil {
 		return err

@@ -37,6 +37,7 @@
 // # Files and subpackages
 //
 //   - node.go makes, opens and closes the parts. serve.go has the process, and reload.go and change.go a change.
+//     reload_cluster.go and reload_trial.go have the node's part in a reload of all members.
 //   - adapters.go opens the adapter of each type of registry and feed. A new type needs a case there.
 //     registries.go hands the adapters to the cache.
 //   - cluster*.go connect gossip. leaf.go, parent.go and lease.go connect package fleet.

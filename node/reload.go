@@ -19,6 +19,24 @@ type reloads struct {
 	lastRefused   atomic.Bool
 	edits         edits
 	former        formerHandlers // those that a reload may not simply drop
+
+	staged    atomic.Pointer[clusterReload] // the last one; it changes under Node.reloading
+	confirmed *clusterReload                // the one that can be undone, or nil; Node.reloading protects it
+}
+
+// noteRefused notes that the file of a reload is not what runs.
+func (r *reloads) noteRefused() {
+	r.lastRefused.Store(true)
+	r.refused.Add(1)
+}
+
+// override takes the node out of reloads of the cluster after one of its own. What they hold is
+// older than what runs now, and may grant more.
+func (r *reloads) override() {
+	if staged := r.staged.Load(); staged != nil {
+		staged.overridden.Store(true)
+	}
+	r.confirmed = nil
 }
 
 // load is [config.Source.Load], and also returns the text of the file.
@@ -33,7 +51,7 @@ func load(s config.Source) (text []byte, cfg *config.Config, warnings []string, 
 func (r *reloads) faults() (faults []fault.Fault) {
 	if r.lastRefused.Load() {
 		faults = append(faults, fault.WithRemedy(fault.ReloadRefused, "",
-			"the last reload was refused, so the node runs its former configuration", "run `edgecache reload`, which says why"))
+			"the last reload was refused or undone, so the node does not run what its file says", "correct the file, and run `edgecache reload`, which says what is wrong"))
 	}
 	if keys := r.edits.outdatedSecrets(); keys != "" {
 		faults = append(faults, fault.WithRemedy(fault.SecretOutdated, "", "the file of a secret has changed, and the node still uses the former one for "+keys, "run `edgecache reload`"))
@@ -51,25 +69,34 @@ func (n *Node) reloadAll(ctx context.Context, force bool) error {
 	defer n.reloading.Unlock()
 	n.tellSystemd(reloadingState())
 	defer n.tellSystemd(daemon.SdNotifyReady)
-	old := n.config
 	text, cfg, warnings, err := load(n.source)
 	if err == nil {
-		err = config.RefuseChanges(old, cfg)
+		err = config.RefuseChanges(n.config, cfg)
 	}
 	if err == nil {
-		err = n.apply(ctx, change{via: viaReload, config: cfg, modules: n.deployed(), try: !force})
+		err = n.reloadTo(ctx, &text, change{via: viaReload, config: cfg, modules: n.deployed(), try: !force})
 	}
-	n.reloads.lastRefused.Store(err != nil)
 	if err != nil {
-		n.reloads.refused.Add(1)
+		n.reloads.noteRefused()
 		return err
 	}
-	n.reloads.edits.applied.Store(&text)
-	n.reloads.edits.config.Store(cfg)
-	n.followReload(old, cfg)
+	n.reloads.override()
 	for _, w := range warnings {
 		n.log.Warn(w)
 	}
+	return nil
+}
+
+// reloadTo applies a whole configuration, whose file has this text. The caller holds n.reloading.
+func (n *Node) reloadTo(ctx context.Context, text *[]byte, c change) error {
+	old := n.config
+	if err := n.apply(ctx, c); err != nil {
+		return err
+	}
+	n.reloads.lastRefused.Store(false)
+	n.reloads.edits.applied.Store(text)
+	n.reloads.edits.config.Store(c.config)
+	n.followReload(old, c.config)
 	n.reloads.done.Add(1)
 	return nil
 }
@@ -85,5 +112,9 @@ func (n *Node) reloadPlugin(name string, force bool) error {
 	if i < 0 {
 		return registry.ErrNotFound
 	}
-	return n.apply(context.Background(), change{via: viaReload, config: n.config, modules: n.deployed(), only: pluginID{plugins.EntryKind(running[i].Kind), name}, try: !force})
+	err := n.apply(context.Background(), change{via: viaReload, config: n.config, modules: n.deployed(), only: pluginID{plugins.EntryKind(running[i].Kind), name}, try: !force})
+	if err == nil {
+		n.reloads.override()
+	}
+	return err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/edgecache/edgecache/http/audit"
 	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/plugins"
+	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/plugins/rollout"
 	"github.com/edgecache/edgecache/registry"
@@ -74,7 +75,7 @@ func (n *Node) spareFileModules(cfg *config.Config) {
 
 // loadRollouts reads which versions were deployed.
 func (n *Node) loadRollouts(cfg *config.Config) (err error) {
-	o := rollout.Options{Node: cfg.Node.Name, Logger: n.log, Ended: n.tellRollout, Changed: n.followRollouts, Compiling: n.compiling.status,
+	o := rollout.Options{Node: cfg.Node.Name, Logger: n.log, Ended: n.tellRollout, Changed: n.followRollouts, Compiling: n.compiling.status, Explain: n.explainReload,
 		ReadyAfter: cfg.Node.ReadyAfter, RefusesUnsynced: cfg.Gossip.Unsynced == registry.UnsyncedRefuse}
 	if cfg.IsLeaf() {
 		n.deployedUp = deployed.NewLeaf(func(versions []byte, pushed bool) error { return n.rollouts.Inherit(versions, pushed) })
@@ -134,8 +135,12 @@ func (n *Node) openRollouts() {
 }
 
 func (n *Node) tellRollout(r registry.Rollout) {
+	entry := audit.Entry{What: "plugin-rollout", Via: viaRollout, Name: r.Plugin, ID: r.ID, Detail: strings.TrimSuffix(r.State+": "+r.Error, ": ")}
+	if r.Plugin == registry.ConfigRollout {
+		entry.What, entry.Name = "config-rollout", ""
+	}
 	n.log.Info("plugins: a rollout has ended", "plugin", r.Plugin, "id", r.ID, "state", r.State, "reason", r.Error)
-	n.audit.Add(audit.Entry{What: "plugin-rollout", Via: "rollout", Name: r.Plugin, ID: r.ID, Detail: strings.TrimSuffix(r.State+": "+r.Error, ": ")})
+	n.audit.Add(entry)
 }
 
 // A rolloutParent is the parent of a leaf, for its rollouts.
@@ -227,13 +232,19 @@ func (h rolloutHost) Recheck(ctx context.Context, name, former string) (found ro
 	if err != nil {
 		return found, err
 	}
-	f, r := cfg.ManagedPlugin(name)
-	if f != nil {
-		found.New, err = h.plugins.RecheckFilter(ctx, *f)
+	return h.recheck(ctx, cfg, pluginID{cfg.ManagedSources()[name].Kind, name})
+}
+
+// recheck repeats the failed calls of a plugin with the version that a former configuration has of it.
+func (n *Node) recheck(ctx context.Context, former *config.Config, p pluginID) (found rollout.Recheck, err error) {
+	if p.kind == guest.KindFilter {
+		i := slices.IndexFunc(former.Filters, func(f filter.Options) bool { return f.Name == p.name })
+		found.New, err = n.plugins.RecheckFilter(ctx, former.Filters[i])
 		found.Counted, found.Alone = true, found.New > 0
 		return found, err
 	}
-	found.Alone, found.Shared, err = h.plugins.RecheckAdapter(ctx, wasmOptions(r, parts{}))
+	i := slices.IndexFunc(former.Registries, func(r config.Registry) bool { return r.Name == p.name })
+	found.Alone, found.Shared, err = n.plugins.RecheckAdapter(ctx, wasmOptions(&former.Registries[i], parts{}))
 	return found, err
 }
 

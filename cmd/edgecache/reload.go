@@ -5,36 +5,51 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/deploycmd"
 	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/registry"
 )
 
 func reloadCommand(g *cli.Globals) *cobra.Command {
-	force := false
+	var cluster bool
+	var r registry.RolloutRequest
 	c := &cobra.Command{
 		Use:   "reload",
 		Short: "Make a running node read its configuration again",
 		Long: "Make a running node read its configuration again. It reads the file that it was started with, and applies all\n" +
 			"of it or nothing. If it refuses the file, the command prints the node's reasons and exits with 1.\n" +
-			"The command waits while the node compiles plugins.",
-		Example: "  edgecache reload --config /etc/edgecache/edgecache.yaml",
+			"The command waits while the node compiles plugins.\n" +
+			"With --cluster, all members check and try their own files first. Then they switch one by one, and go back if one\n" +
+			"refuses, or if the failures of its plugins rise. The node runs that to its end, also if this command is interrupted.",
+		Example: "  edgecache reload --config /etc/edgecache/edgecache.yaml\n  edgecache reload --cluster --dry-run",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if cluster {
+				return deploycmd.ReloadCluster(g, cmd, r)
+			}
+			if r.DryRun || r.Undo || cmd.Flags().Changed("observe") {
+				return term.Usage(cmd, errors.New("--dry-run, --observe and --undo need --cluster"))
+			}
 			return reload(cmd.Context(), g, "its configuration", true, func(ctx context.Context, c *client.Client) (string, error) {
 				reload := c.ReloadConfig
-				if force {
+				if r.Force {
 					reload = c.ForceReloadConfig
 				}
 				return "configuration reloaded", reload(ctx)
 			})
 		},
 	}
-	c.Flags().BoolVar(&force, "force", false, "let new versions of plugins take over without a trial")
+	c.Flags().BoolVar(&r.Force, "force", false, "let new versions of plugins take over, whatever a trial would say")
+	c.Flags().BoolVar(&cluster, "cluster", false, "reload all members, one by one")
+	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "with --cluster: check and try the files, and change nothing")
+	c.Flags().DurationVar(&r.Observe, "observe", time.Minute, "with --cluster: how long the first member is observed if a plugin changes; each further one takes a tenth")
+	c.Flags().BoolVar(&r.Undo, "undo", false, "with --cluster: undo the reload that runs, or the last one")
 	return c
 }
 

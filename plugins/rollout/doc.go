@@ -9,7 +9,7 @@
 //  4. renew, each second, keeps the hold, and asks whether failures have risen. If so,
 //     recheck asks whether the former version fails too, as in an outage of the registry.
 //     The answer also says whether the member is compiling, which extends the other steps' time.
-//  5. end gives the hold back. It carries the new wanted version if all went well.
+//  5. end gives the hold back. It carries the result, and the new wanted version if all went well.
 //
 // # The trial
 //
@@ -41,6 +41,13 @@
 // wins. Members ask each other for it, and fetch what they lack. The coordinator writes
 // its own register last: if it dies before another member has the new value, the rollout
 // has not happened, also after the coordinator's return.
+//
+// # A reload
+//
+// A reload of the cluster is a rollout of [registry.ConfigRollout], with the same steps. Its hold
+// excludes those of all plugins. Each member stages its own file, and each plugin that changes is
+// observed on its own. Nothing of it is written down, so a member that restarts takes its file.
+// A member of 0.8 answers that it does not manage such a plugin. See reload.go.
 //
 // # Leaves
 //

@@ -52,6 +52,9 @@ type node struct {
 	found                  rollout.Recheck
 	recheckTakes           time.Duration
 	losses                 []registry.PluginLoss // nil: its release measures none
+	file, config           string                // words, like modules; "": the first configuration
+	observed               []rollout.Observed    // the plugins that its file changes
+	old                    bool                  // its release knows no reloads
 }
 
 func inCluster(t *testing.T, test func(c *cluster, a, b, d *node)) {
@@ -139,7 +142,7 @@ func (n *node) Call(ctx context.Context, member uint64, request []byte) ([]byte,
 	n.mu.Lock()
 	to := n.nodes[member-1]
 	m, cut := to.member, n.down || to.down || n.loses != nil && n.loses(to, string(request))
-	slow, scriptless := to.slow, to.scriptless
+	slow, scriptless, old := to.slow, to.scriptless, to.old
 	n.mu.Unlock()
 	if cut || slow && retry.Sleep(ctx, time.Millisecond) != nil {
 		return nil, errors.New("no connection")
@@ -147,6 +150,9 @@ func (n *node) Call(ctx context.Context, member uint64, request []byte) ([]byte,
 	answer := m.Serve(ctx, n.id, request)
 	if scriptless {
 		answer = bytes.Replace(answer, []byte(`"scripts":true`), []byte(`"scripts":false`), 1)
+	}
+	if old {
+		answer = bytes.Replace(answer, []byte(`"managed":true`), []byte(`"managed":false`), 1)
 	}
 	return answer, ctx.Err()
 }
@@ -236,7 +242,12 @@ func (n *node) roll(word string, r registry.RolloutRequest, want string) registr
 
 func (n *node) reports(want string) registry.Rollout {
 	n.t.Helper()
-	r, _ := n.member.Report("p")
+	return n.reportsOf("p", want)
+}
+
+func (n *node) reportsOf(plugin, want string) registry.Rollout {
+	n.t.Helper()
+	r, _ := n.member.Report(plugin)
 	if got := r.State + ": " + r.Error; !strings.HasPrefix(got, want) {
 		n.t.Fatalf("%s reports %q, want %q", n.name, got, want)
 	}

@@ -4,24 +4,29 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/ownership"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // holdFor is how long a hold lasts without word from the coordinator.
 const holdFor = 10 * time.Second
 
-// A hold is a rollout's exclusive right to change a plugin on this node. The member's mu
-// protects the fields that change.
+// A hold is a rollout's exclusive right to change a plugin on this node, or all of them by a
+// reload. The member's mu protects the fields that change.
 type hold struct {
 	rollout     string
 	coordinator ownership.Peer
 	ctx         context.Context // ends with the hold
 	release     context.CancelFunc
 	expiry      *time.Timer
+	counts      bool // its result belongs in [Member.Results]
 
 	version  version
+	reload   Reload   // in place of version; nil until it is staged
+	observed []string // the plugins that the reload changes
 	staged   bool
 	switched bool
 }
@@ -29,20 +34,23 @@ type hold struct {
 var errNoHold = errors.New("it has left the rollout, because it has restarted or did not hear from the coordinator")
 
 func (m *Member) begin(from uint64, r *request) (answer, error) {
-	if m.store == "" {
+	reloads := r.Plugin == registry.ConfigRollout
+	if m.store == "" && !reloads {
 		return answer{}, errors.New("a node needs node.data_dir to keep deployed versions")
 	}
 	p, managed := m.managed(r.Plugin)
-	managed = managed && p.Module != NoModule // It has nothing to compare or go back to, and catches up afterwards.
+	managed = reloads || managed && p.Module != NoModule // It has nothing to compare or go back to, and catches up afterwards.
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	switch h := m.holds[r.Plugin]; {
-	case m.ctx.Err() != nil:
+	if m.ctx.Err() != nil {
 		return answer{}, errClosed
-	case h != nil:
-		return answer{}, busy(r.Plugin, h.coordinator.Name)
 	}
-	h := &hold{rollout: r.Rollout, coordinator: ownership.Peer{ID: from, Name: r.By}, expiry: time.NewTimer(holdFor)}
+	for name, h := range m.holds {
+		if name == r.Plugin || name == registry.ConfigRollout || reloads {
+			return answer{}, busy(name, h.coordinator.Name)
+		}
+	}
+	h := &hold{rollout: r.Rollout, coordinator: ownership.Peer{ID: from, Name: r.By}, expiry: time.NewTimer(holdFor), counts: managed && !r.DryRun}
 	h.ctx, h.release = context.WithCancel(m.ctx)
 	m.holds[r.Plugin] = h
 	m.wg.Go(func() { m.expire(r.Plugin, h) })
@@ -51,6 +59,9 @@ func (m *Member) begin(from uint64, r *request) (answer, error) {
 }
 
 func busy(plugin, coordinator string) error {
+	if plugin == registry.ConfigRollout {
+		return fmt.Errorf("%s already reloads the cluster: wait for its end, or undo it with edgecache reload --cluster --undo", coordinator)
+	}
 	return fmt.Errorf("%s already runs a rollout of %s: wait for its end, or undo it with edgecache plugin rollback %[2]s", coordinator, plugin)
 }
 
@@ -63,10 +74,22 @@ func (m *Member) expire(name string, h *hold) {
 	case <-h.expiry.C:
 	}
 	defer m.log.Warn("plugins: the coordinator of a rollout did not answer, so this node has left it", "plugin", name, "coordinator", h.coordinator.Name)
-	m.askWanted(m.peers()) // the coordinator may have confirmed the version to another member
-	if err := m.end(&request{Plugin: name, Rollout: h.rollout}); err != nil {
+	result := registry.RolloutUndone
+	if m.confirmedElsewhere(name, h.rollout) {
+		result = registry.RolloutDone
+	}
+	if _, err := m.end(&request{Plugin: name, Rollout: h.rollout, Result: result}); err != nil {
 		m.log.Error("plugins: a rollout has not ended properly", "plugin", name, "err", err)
 	}
+}
+
+// confirmedElsewhere reports whether the coordinator has confirmed a rollout to another member.
+func (m *Member) confirmedElsewhere(name, rollout string) bool {
+	if name == registry.ConfigRollout {
+		return m.peerHasReloaded(rollout)
+	}
+	m.askWanted(m.peers())
+	return m.allWanted()[name].Rollout == rollout
 }
 
 // held returns the hold of a request, and prolongs it.
@@ -85,6 +108,9 @@ func (m *Member) stage(r *request) (Staged, error) {
 	h, err := m.held(r)
 	if err != nil {
 		return Staged{}, err
+	}
+	if r.Plugin == registry.ConfigRollout {
+		return m.stageReload(h, r.Reload)
 	}
 	m.mu.Lock()
 	h.version = r.Version
@@ -107,16 +133,21 @@ func (m *Member) switchTo(r *request) error {
 		return err
 	}
 	m.mu.Lock()
-	v, staged := h.version, h.staged
-	if staged {
+	v, reload, staged := h.version, h.reload, h.staged
+	if staged && reload == nil {
 		m.unconfirmed[r.Plugin] = v
 	}
 	m.mu.Unlock()
 	defer m.review()
-	if !staged {
-		return errors.New("no version is staged")
+	switch {
+	case !staged:
+		err = errors.New("no version is staged")
+	case reload != nil:
+		err = reload.Switch()
+	default:
+		err = m.host.Run(r.Plugin, m.store.module(v))
 	}
-	if err := m.host.Run(r.Plugin, m.store.module(v)); err != nil {
+	if err != nil {
 		return err
 	}
 	m.mu.Lock()
@@ -132,10 +163,14 @@ func (m *Member) renew(r *request) (answer, error) {
 		return answer{}, err
 	}
 	m.mu.Lock()
-	v, switched := h.version, h.switched
+	v, reload, switched := h.version, h.reload, h.switched
 	m.mu.Unlock()
 	if !switched {
 		return answer{}, nil
+	}
+	if reload != nil {
+		observed, err := reload.Observe()
+		return answer{Observed: observed}, err
 	}
 	p, ok := m.managed(r.Plugin)
 	if !ok || p.Module != m.store.module(v) {
@@ -145,18 +180,38 @@ func (m *Member) renew(r *request) (answer, error) {
 }
 
 // end gives a hold back, and returns once the plugin runs a confirmed version.
-func (m *Member) end(r *request) error {
-	err := m.learn(r.Plugin, r.Wanted)
-	m.mu.Lock()
-	if h := m.holds[r.Plugin]; h != nil && h.rollout == r.Rollout {
-		h.release()
-		delete(m.holds, r.Plugin)
+func (m *Member) end(r *request) (kept []string, err error) {
+	if r.Plugin == registry.ConfigRollout {
+		return m.endReload(r)
 	}
-	m.mu.Unlock()
+	err = m.learn(r.Plugin, r.Wanted)
+	m.giveBack(r)
 	if m.ctx.Err() != nil {
-		return err
+		return nil, err
 	}
 	err = errors.Join(err, m.restore(r.Plugin))
 	m.prune()
-	return err
+	return nil, err
+}
+
+// giveBack ends the hold of a request, if it still has one, and counts the result.
+func (m *Member) giveBack(r *request) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h := m.holds[r.Plugin]
+	if h == nil || h.rollout != r.Rollout {
+		return
+	}
+	h.release()
+	delete(m.holds, r.Plugin)
+	result := Result{r.Plugin, r.Result}
+	switch { // a coordinator of 0.8 names no result
+	case r.Wanted.Rollout == h.rollout:
+		result.State = registry.RolloutDone
+	case r.Result == "" && h.switched:
+		result.State = registry.RolloutUndone
+	}
+	if h.counts && slices.Contains(countedStates, result.State) {
+		m.results[result]++
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/plugins/artifact"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A Parent is the node from which a leaf gets the files of versions.
@@ -124,6 +125,8 @@ func (m *Member) checkOwn(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
+	case name == registry.ConfigRollout:
+		return fmt.Errorf("this node is a leaf, which reloads only itself: leave out --cluster, or send the command to the admin port of %s", where)
 	case m.followsLocked(name):
 		return fmt.Errorf("this node is a leaf, which gets the versions of %s from its parent: send the command to the admin port of %s", name, where)
 	case m.unsure:

@@ -40,6 +40,12 @@ type Plugin struct {
 type Staged struct {
 	Version string                `json:"version"` // for people
 	Trial   *registry.PluginTrial `json:"trial,omitempty"`
+
+	// These are of a reload.
+	Running  string     `json:"running,omitempty"`
+	Changes  []string   `json:"changes,omitempty"`
+	Kept     []string   `json:"kept,omitempty"`
+	Observed []Observed `json:"observed,omitempty"` // the plugins that change, with the counts of their running versions
 }
 
 // A Host runs the plugins of a node. A module is a path, with the manifest and the
@@ -53,6 +59,8 @@ type Host interface {
 	Recheck(ctx context.Context, plugin, former string) (Recheck, error)
 	// Run verifies a module, and makes it take over. After an error nothing has changed.
 	Run(plugin, module string) error
+	// StageReload reads the node's file, checks it and tries its plugins. It changes nothing that runs.
+	StageReload(ctx context.Context, r ReloadRequest) (Reload, Staged, error)
 }
 
 // Options configure a [Member].
@@ -66,6 +74,7 @@ type Options struct {
 	ReadyAfter time.Duration          // how long a new member may need to enter a cluster
 
 	Compiling func() *registry.Compilation // returns what the node is compiling, or nil; nil: it never is
+	Explain   func(*registry.Rollout)      // adds to the result of [Member.Report] what other members must not learn; nil: nothing
 
 	RefusesUnsynced bool // a member refuses lookups while it is not synced
 }
@@ -101,6 +110,9 @@ type Member struct {
 	runs   map[string]*run // the last rollout of each plugin that this node has coordinated
 	pinned []version       // being written, or used by a coordinator
 
+	results  map[Result]uint64
+	reloaded string // the id of the last reload that was confirmed here
+
 	unconfirmed map[string]version   // what a rollout has switched a plugin to, until a confirmed version runs
 	unsure      bool                 // see orient.go
 	rejoins     bool                 // see [Member.followSync]
@@ -112,7 +124,7 @@ type Member struct {
 func Load(o Options) (*Member, error) {
 	m := &Member{options: o, log: o.Logger, store: store(o.Dir),
 		kept: map[string]kept{}, holds: map[string]*hold{}, behind: map[string]*setback{}, runs: map[string]*run{},
-		unconfirmed: map[string]version{}, turns: map[string]time.Time{}, wake: make(chan struct{}, 1)}
+		results: map[Result]uint64{}, unconfirmed: map[string]version{}, turns: map[string]time.Time{}, wake: make(chan struct{}, 1)}
 	m.standing.Store(&standing{})
 	if o.Changed == nil {
 		m.options.Changed = func() {}

@@ -44,6 +44,11 @@ type request struct {
 	Wanted  wanted  `json:"wanted,omitzero"` // the newest that the coordinator knows
 	File    int     `json:"file,omitempty"`
 	Offset  int64   `json:"offset,omitempty"`
+
+	DryRun   bool          `json:"dry_run,omitempty"`  // of begin
+	Result   string        `json:"result,omitempty"`   // of end: the final state of the rollout
+	Reload   ReloadRequest `json:"reload,omitzero"`    // of stage
+	Observed int           `json:"observed,omitempty"` // of recheck: an index into [Staged.Observed]
 }
 
 type answer struct {
@@ -61,6 +66,11 @@ type answer struct {
 	Rollout  *registry.Rollout        `json:"rollout,omitempty"`
 
 	Compiling *registry.Compilation `json:"compiling,omitempty"` // of renew
+
+	// These are of a reload.
+	Observed []Observed `json:"observed,omitempty"` // of renew, in place of Counts and Failure
+	Kept     []string   `json:"kept,omitempty"`     // of end
+	Reloaded string     `json:"reloaded,omitempty"` // of wanted: the last one that was confirmed
 }
 
 // A refusal is the error of a member that has answered.
@@ -141,15 +151,15 @@ func (m *Member) step(ctx context.Context, from uint64, r *request) (a answer, e
 	case stepRecheck:
 		a.Recheck, err = m.recheck(r)
 	case stepEnd:
-		err = m.end(r)
+		a.Kept, err = m.end(r)
 	case stepCancel:
 		a.Rollout, err = m.cancel(ctx, r)
 	case stepWanted:
-		a.Wanted = m.allWanted()
+		a.Wanted, a.Reloaded = m.allWanted(), m.lastReload()
 	case stepPiece:
 		a.Piece, err = m.store.piece(r.Version, r.File, r.Offset)
 	case stepVersions:
-		a.Versions = m.versions()
+		a.Versions = m.OwnVersions()
 	default:
 		err = fmt.Errorf("unknown step %.40q", r.Step)
 	}

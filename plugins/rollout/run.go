@@ -33,6 +33,8 @@ type run struct {
 	base    wanted // the newest that a member knows
 	version version
 
+	reload ReloadRequest // in place of these
+
 	mu     sync.Mutex       // protects the fields below, and the reports of parts
 	report registry.Rollout // without Nodes; ID never changes
 }
@@ -40,16 +42,15 @@ type run struct {
 // A part is a member in a run.
 type part struct {
 	ownership.Peer
-	blame
-	holds   bool                  // it may have granted the hold
-	scripts bool                  // its release runs them
-	before  registry.PluginCounts // of the version that ran at the beginning
-	usual   registry.PluginCounts // the part of before that excuses failures; for a filter, only a recheck does
-	shared  registry.PluginCounts // failures of a filter that the former version has too; the run's mu protects them
-	counts  registry.PluginCounts // of the new version; the run's mu protects them
-	since   time.Time             // of its switch
+	judging sync.Mutex // held while the member makes a recheck
+	holds   bool       // it may have granted the hold
+	scripts bool       // its release runs them
+	watches []*watch   // one for a deploy, and for a reload one for each plugin that changes; the run's mu protects the list
+	since   time.Time  // of its switch
 	report  registry.RolloutNode
 }
+
+func (r *run) reloads() bool { return r.asked.Plugin == registry.ConfigRollout }
 
 func (r *run) snapshot() registry.Rollout {
 	r.mu.Lock()
@@ -159,14 +160,14 @@ func (r *run) underHolds() error {
 func (r *run) begin() error {
 	each(r.parts, func(_ int, p *part) {
 		// Not r.ctx: the refusal of one member would make the others seem to be away.
-		a, err := r.call(r.member.ctx, p, briefLimit, request{Step: stepBegin, By: r.member.options.Node})
-		if !a.Recheck.Counted {
-			p.usual = a.Counts
-		}
-		if p.holds, p.scripts, p.before = err == nil, a.Scripts, a.Counts; isRefusal(err) {
+		a, err := r.call(r.member.ctx, p, briefLimit, request{Step: stepBegin, By: r.member.options.Node, DryRun: r.asked.DryRun})
+		if p.holds, p.scripts = err == nil, a.Scripts; isRefusal(err) {
 			r.fail(p, err)
 		}
 		r.update(func() {
+			if !r.reloads() {
+				p.watch(Observed{Plugin: r.asked.Plugin, Filter: a.Recheck.Counted, Counts: a.Counts})
+			}
 			if w := a.Wanted[r.asked.Plugin]; w.valid() && w.after(r.base) {
 				r.base = w
 			}
@@ -189,7 +190,7 @@ func (r *run) begin() error {
 		return fmt.Errorf("no member has a plugin %q with managed: true in its configuration: the name of the registry or filter there expected, not that of the module", r.asked.Plugin)
 	case r.tried != nil && r.tried.base.Rollout != r.base.Rollout:
 		return errors.New("another rollout has changed the plugin since the trial: try the version again")
-	case r.files != nil:
+	case r.files != nil, r.reloads():
 	case r.asked.ToFile && r.base.Version == fileVersion:
 		return errors.New("no version is deployed: the members run the modules of their files")
 	case r.asked.ToFile:
@@ -212,7 +213,7 @@ func (r *run) stage() error {
 	each(parts, func(i int, p *part) {
 		trial := r.tried.trialOf(p)
 		try := trial == nil && (r.asked.DryRun || r.files != nil)
-		a, err := r.await(r.ctx, p, stageLimit, request{Step: stepStage, Version: r.version, Try: try})
+		a, err := r.await(r.ctx, p, stageLimit, request{Step: stepStage, Version: r.version, Try: try, Reload: r.reload})
 		if r.ctx.Err() != nil {
 			return
 		}
@@ -221,6 +222,8 @@ func (r *run) stage() error {
 		}
 		r.update(func() {
 			p.report.State, p.report.New, p.report.Trial = registry.NodeStaged, a.Staged.Version, cmp.Or(trial, a.Staged.Trial)
+			p.report.Running, p.report.Changes, p.report.Kept = cmp.Or(a.Staged.Running, p.report.Running), a.Staged.Changes, a.Staged.Kept
+			p.watch(a.Staged.Observed...)
 			if err != nil {
 				p.report.State, p.report.Error = registry.NodeRefused, err.Error()
 				errs[i] = fmt.Errorf("%s: %w", p.Name, err)

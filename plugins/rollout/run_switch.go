@@ -3,7 +3,6 @@ package rollout
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -20,11 +19,12 @@ const (
 )
 
 // switchAll switches the members one by one. Those go first on which failures show soonest:
-// one whose trial has refused the version, or else the busiest.
+// one whose trial has refused the version, or else the busiest. A member on which no plugin
+// changes comes last, and needs no pause.
 func (r *run) switchAll() error {
 	parts := r.in(registry.NodeStaged)
 	slices.SortStableFunc(parts, func(a, b *part) int {
-		return cmp.Or(cmp.Compare(b.objections(), a.objections()), cmp.Compare(b.before.Calls, a.before.Calls))
+		return cmp.Or(cmp.Compare(b.objections(), a.objections()), cmp.Compare(len(b.watches), len(a.watches)), cmp.Compare(b.formerCalls(), a.formerCalls()))
 	})
 	r.update(func() { r.report.State = registry.RolloutSwitching })
 	observe := r.asked.Observe
@@ -39,7 +39,9 @@ func (r *run) switchAll() error {
 		if err != nil {
 			r.fail(p, err)
 		}
-		p.since = time.Now()
+		if p.since = time.Now(); len(p.watches) == 0 {
+			observe = 0
+		}
 		r.observe(observe)
 		observe = r.asked.Observe / laterShare
 	}
@@ -52,6 +54,13 @@ func (p *part) objections() int {
 		return 1
 	}
 	return 0
+}
+
+func (p *part) formerCalls() (calls uint64) {
+	for _, w := range p.watches {
+		calls += w.before.Calls
+	}
+	return calls
 }
 
 // observe waits for some time, or until the rollout fails. It goes on waiting while a member
@@ -71,7 +80,7 @@ func (r *run) observe(pause time.Duration) {
 				if p.report.Warning != "" {
 					pause = max(pause, r.asked.Observe-time.Since(p.since))
 				}
-				if p.counts.Pending > 0 && r.asked.Observe > 0 {
+				if r.asked.Observe > 0 && slices.ContainsFunc(p.watches, func(w *watch) bool { return w.counts.Pending > 0 }) {
 					pause = max(pause, time.Until(latest))
 				}
 			}
@@ -109,22 +118,20 @@ func (r *run) renew(ctx context.Context, p *part) {
 			p.report.Compiling = a.Compiling.Plugin
 		}
 	})
-	switch now := a.Counts; {
+	switch {
 	case ctx.Err() != nil:
 	case err != nil:
 		r.fail(p, err)
 	default:
-		var shared registry.PluginCounts
-		r.update(func() { shared = p.shared })
-		more, calls := "", max(now.Calls, now.Failed) // some calls fail before the module counts them
-		if failsMore(without(now, shared), p.usual) {
-			more = fmt.Sprintf("%d of %d calls of the new version have failed, and %d of %d before", now.Failed, calls, p.before.Failed, max(p.before.Calls, p.before.Failed))
-			if a.Failure != "" {
-				more += "; the last: " + a.Failure
-			}
-			more += "; see edgecache plugin failures " + r.asked.Plugin + " on that node"
+		if !r.reloads() {
+			a.Observed = []Observed{{Counts: a.Counts, Failure: a.Failure}}
 		}
-		r.update(func() { p.counts, p.report.Calls, p.report.Failed, p.report.Warning = now, calls, now.Failed, more })
+		r.update(func() {
+			for i := range min(len(p.watches), len(a.Observed)) {
+				p.watches[i].note(a.Observed[i])
+			}
+			p.sumUp()
+		})
 	}
 }
 
@@ -147,6 +154,8 @@ func (r *run) finish(failure error) {
 	switch {
 	case failure == nil && r.asked.DryRun:
 		state = registry.RolloutTried
+	case failure == nil && r.reloads():
+		state = registry.RolloutDone
 	case failure == nil:
 		w, state = r.next(), registry.RolloutDone
 	case len(r.in(registry.NodeSwitched)) > 0:
@@ -155,10 +164,10 @@ func (r *run) finish(failure error) {
 	others := slices.DeleteFunc(slices.Clone(r.parts), func(p *part) bool { return p.ID == self || !p.Connected })
 	own := r.parts[slices.IndexFunc(r.parts, func(p *part) bool { return p.ID == self })]
 	if state == registry.RolloutDone { // see the package comment
-		each(others, func(_ int, p *part) { r.end(p, w) })
-		r.end(own, w)
+		each(others, func(_ int, p *part) { r.end(p, w, state) })
+		r.end(own, w, state)
 	} else {
-		each(append(others, own), func(_ int, p *part) { r.end(p, w) })
+		each(append(others, own), func(_ int, p *part) { r.end(p, w, state) })
 	}
 	if state == registry.RolloutDone || state == registry.RolloutUndone {
 		m.uploads.drop(func(u *upload) bool { return u.sha256 == r.asked.SHA256 })
@@ -176,22 +185,24 @@ func (r *run) finish(failure error) {
 	m.options.Ended(r.snapshot())
 }
 
-// end tells a member the wanted version, and takes its hold away.
-func (r *run) end(p *part, w wanted) {
+// end tells a member the wanted version and the result, and takes its hold away.
+func (r *run) end(p *part, w wanted, result string) {
 	limit := changeLimit
 	if r.member.ctx.Err() != nil || !p.holds {
 		limit = briefLimit
 	}
-	_, err := r.call(context.Background(), p, limit, request{Step: stepEnd, Wanted: w})
+	a, err := r.call(context.Background(), p, limit, request{Step: stepEnd, Wanted: w, Result: result})
 	r.update(func() {
 		switch {
 		case p.report.State != registry.NodeSwitched:
+		case isRefusal(err) && r.reloads(): // it cannot go back, and will not try again
+			p.report.Error = err.Error()
 		case err != nil:
 			p.report.State, p.report.Error = registry.NodeLost, cmp.Or(p.report.Error, err.Error())
-		case w.after(r.base):
+		case result == registry.RolloutDone:
 			p.report.State = registry.NodeConfirmed
 		default:
-			p.report.State = registry.NodeReturned
+			p.report.State, p.report.Kept = registry.NodeReturned, a.Kept
 		}
 	})
 }

@@ -60,6 +60,12 @@ func (m *Member) newRun(q registry.RolloutRequest) (*run, error) {
 	}
 	r := &run{member: m, asked: q, began: time.Now(), over: make(chan struct{})}
 	r.report = registry.Rollout{ID: r.began.UTC().Format("20060102T150405-") + rand.Text()[:8], Plugin: q.Plugin, Coordinator: m.options.Node, State: registry.RolloutStaging}
+	if r.reloads() {
+		var err error
+		if r.reload, err = m.reloadRequest(r.report.ID, q); err != nil {
+			return nil, err
+		}
+	}
 	if q.MaxLoss != "" {
 		var err error
 		if r.limit, err = loss.Parse(q.MaxLoss); err != nil {
@@ -89,7 +95,8 @@ func (m *Member) undoRunning(ctx context.Context, q registry.RolloutRequest) (*r
 	m.mu.Lock()
 	h := m.holds[q.Plugin]
 	m.mu.Unlock()
-	if h == nil || q.SHA256 != "" || q.DryRun || q.ToFile {
+	undoes := q.Undo || q.Plugin != registry.ConfigRollout && q.SHA256 == "" && !q.ToFile
+	if h == nil || q.DryRun || !undoes {
 		return nil, nil
 	}
 	a, err := m.call(ctx, h.coordinator.ID, changeLimit, request{Step: stepCancel, Plugin: q.Plugin, Rollout: h.rollout, By: m.options.Node})
@@ -123,9 +130,14 @@ func (m *Member) cancel(ctx context.Context, q *request) (*registry.Rollout, err
 // Report returns the last rollout of a plugin that this node has coordinated since its start.
 func (m *Member) Report(plugin string) (registry.Rollout, bool) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	if r := m.runs[plugin]; r != nil {
-		return r.snapshot(), true
+	r := m.runs[plugin]
+	m.mu.Unlock()
+	if r == nil {
+		return registry.Rollout{}, false
 	}
-	return registry.Rollout{}, false
+	report := r.snapshot()
+	if m.options.Explain != nil {
+		m.options.Explain(&report)
+	}
+	return report, true
 }

@@ -22,7 +22,8 @@ func (m *Member) Versions(ctx context.Context) []registry.PluginVersion {
 	return slices.Concat(lists...)
 }
 
-func (m *Member) versions() (list []registry.PluginVersion) {
+// OwnVersions returns what this node runs of each plugin.
+func (m *Member) OwnVersions() (list []registry.PluginVersion) {
 	plugins := m.host.Plugins()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -36,6 +37,9 @@ func (m *Member) versionLocked(p Plugin) registry.PluginVersion {
 	v := registry.PluginVersion{Node: m.options.Node, Plugin: p.Name, Runs: p.Version, From: "file"}
 	if p.Module != "" && p.Module != NoModule {
 		v.From = "deploy"
+	}
+	if h := m.holds[registry.ConfigRollout]; h != nil && h.switched && slices.Contains(h.observed, p.Name) {
+		v.From = "rollout"
 	}
 	if !p.Managed {
 		return v

@@ -1,4 +1,4 @@
-// Package deploycmd has those commands below `plugin` that ask a running node.
+// Package deploycmd has those commands below `plugin` that ask a running node, and the reload of a cluster.
 package deploycmd
 
 import (
@@ -36,8 +36,8 @@ func Command(g *cli.Globals) *cobra.Command {
 		Example: "  edgecache plugin deploy zone zone.wasm --dry-run\n  edgecache plugin deploy shop oci://registry.example.com/shop:1.4 --yes --max-loss 10%",
 		Args:    term.Args(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if r.Observe < 0 || r.Observe > time.Hour {
-				return term.Usage(cmd, fmt.Errorf("--observe: %s: 0 to 1h expected", r.Observe))
+			if err := checkObserve(cmd, r.Observe); err != nil {
+				return err
 			}
 			if _, err := loss.Parse(r.MaxLoss); err != nil && cmd.Flags().Changed("max-loss") {
 				return term.Usage(cmd, fmt.Errorf("--max-loss: %w", err))
@@ -66,6 +66,13 @@ func Command(g *cli.Globals) *cobra.Command {
 	remote.Flags(c)
 	g.ClientFlags(c)
 	return c
+}
+
+func checkObserve(cmd *cobra.Command, d time.Duration) error {
+	if d < 0 || d > time.Hour {
+		return term.Usage(cmd, fmt.Errorf("--observe: %s: 0 to 1h expected", d))
+	}
+	return nil
 }
 
 // deploy makes a dry run first, so that no rollout holds the plugin while somebody thinks.
@@ -164,7 +171,10 @@ func followRollout(g *cli.Globals, ctx context.Context, c *client.Client, r regi
 	if g.Output == "json" {
 		progress.to = io.Discard
 	}
-	notes := g.CompileNotes()
+	notes, undo, check := g.CompileNotes(), "plugin rollback "+r.Plugin, "plugin list"
+	if r.Plugin == registry.ConfigRollout {
+		undo, check = "reload --cluster --undo", "reload --cluster --dry-run"
+	}
 	for polls, failures := 1, 0; !report.Ended(); polls++ {
 		progress.print(&report)
 		for _, n := range report.Nodes {
@@ -173,7 +183,7 @@ func followRollout(g *cli.Globals, ctx context.Context, c *client.Client, r regi
 			}
 		}
 		if retry.Sleep(ctx, retry.Backoff{Min: 20 * time.Millisecond, Max: 500 * time.Millisecond}.After(polls)) != nil {
-			return report, &cli.ExitError{Code: cli.ExitUnconfirmed, Err: fmt.Errorf("the rollout goes on without this command: edgecache plugin rollback %s undoes it", r.Plugin)}
+			return report, &cli.ExitError{Code: cli.ExitUnconfirmed, Err: fmt.Errorf("the rollout goes on without this command: edgecache %s undoes it", undo)}
 		}
 		now, err := c.Rollout(ctx, r.Plugin)
 		if err == nil && now.ID != report.ID {
@@ -183,10 +193,10 @@ func followRollout(g *cli.Globals, ctx context.Context, c *client.Client, r regi
 			report, failures = now, 0
 		} else if failures++; failures == mostUnanswered {
 			return report, &cli.ExitError{Code: cli.ExitUnconfirmed, Err: fmt.Errorf("%s no longer reports on the rollout (%v). If it has died, the other nodes "+
-				"go back within 15 s, unless the version was confirmed: edgecache plugin list on one of them shows what runs", report.Coordinator, err)}
+				"go back within 15 s, unless the version was confirmed: edgecache %s on one of them shows what runs", report.Coordinator, err, check)}
 		}
 	}
-	if r.DryRun || r.After != "" && report.State == registry.RolloutRefused {
+	if r.Plugin != registry.ConfigRollout && (r.DryRun || r.After != "" && report.State == registry.RolloutRefused) {
 		return report, printTrials(progress.to, &report)
 	}
 	progress.print(&report)

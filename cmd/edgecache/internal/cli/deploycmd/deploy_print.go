@@ -31,8 +31,17 @@ func printTrials(w io.Writer, r *registry.Rollout) error {
 	if err := t.Print(w); err != nil {
 		return err
 	}
+	if printDifferences(w, r) {
+		fmt.Fprintln(w, "\nonly the 20 worst differences of each node are shown")
+	}
+	_, err := fmt.Fprintln(w)
+	return err
+}
+
+// printDifferences prints those of all trials, and reports whether the nodes have found more.
+func printDifferences(w io.Writer, r *registry.Rollout) (hidden bool) {
 	var differences []registry.PluginDifference
-	nodes, hidden := map[registry.PluginDifference][]string{}, false
+	nodes := map[registry.PluginDifference][]string{}
 	for _, n := range r.Nodes {
 		if n.Trial == nil {
 			continue
@@ -65,11 +74,7 @@ func printTrials(w io.Writer, r *registry.Rollout) error {
 			fmt.Fprintln(w, term.Clean("  likewise: "+strings.Join(slices.Compact(others), ", ")))
 		}
 	}
-	if hidden {
-		fmt.Fprintln(w, "\nonly the 20 worst differences of each node are shown")
-	}
-	_, err := fmt.Fprintln(w)
-	return err
+	return hidden
 }
 
 // alike reports whether two differences have one cause. For a failure, the former answer is no part of that.
@@ -128,9 +133,15 @@ func trialResult(n *registry.RolloutNode) string {
 type rolloutProgress struct {
 	to   io.Writer
 	told map[string]string // the last state of each node
+
+	staged bool // the table of a reload is printed
 }
 
 func (p *rolloutProgress) print(r *registry.Rollout) {
+	if r.Plugin == registry.ConfigRollout {
+		p.printReload(r)
+		return
+	}
 	for _, n := range r.Nodes { // a node may have gone on between two reports
 		if p.told[n.Name] == "" && slices.Contains([]string{registry.NodeSwitched, registry.NodeConfirmed, registry.NodeReturned}, n.State) {
 			p.told[n.Name] = registry.NodeSwitched
@@ -138,24 +149,33 @@ func (p *rolloutProgress) print(r *registry.Rollout) {
 		}
 	}
 	for _, n := range r.Nodes {
-		text := ""
-		switch counts := fmt.Sprintf("%d of %s failed", n.Failed, term.Plural(int(n.Calls), "call")); n.State {
-		case registry.NodeConfirmed:
-			if text = "confirmed; " + counts; n.Outage {
-				text += ", because its registry was down, also for the former version"
-			} else if n.Warning != "" {
-				text = "confirmed, but it fails more than before: " + n.Warning
-			}
-		case registry.NodeReturned:
-			text = "went back to " + n.Running + "; " + counts
-		case registry.NodeLost:
-			text = "has not acknowledged the end, and follows by itself: " + n.Error
-		}
-		if text != "" && p.told[n.Name] != n.State {
-			p.told[n.Name] = n.State
-			fmt.Fprintln(p.to, term.Clean(n.Name+" "+text))
-		}
+		p.tell(&n, outcome(&n))
 	}
+}
+
+// tell prints a text, which may be "", once for each state of a node.
+func (p *rolloutProgress) tell(n *registry.RolloutNode, text string) {
+	if text != "" && p.told[n.Name] != n.State {
+		p.told[n.Name] = n.State
+		fmt.Fprintln(p.to, term.Clean(n.Name+" "+text))
+	}
+}
+
+// outcome says how a rollout has ended for a node that has switched, or is "".
+func outcome(n *registry.RolloutNode) string {
+	switch counts := fmt.Sprintf("%d of %s failed", n.Failed, term.Plural(int(n.Calls), "call")); {
+	case n.State == registry.NodeConfirmed && n.Outage:
+		return "confirmed; " + counts + ", because its registry was down, also for the former version"
+	case n.State == registry.NodeConfirmed && n.Warning != "":
+		return "confirmed, but it fails more than before: " + n.Warning
+	case n.State == registry.NodeConfirmed:
+		return "confirmed; " + counts
+	case n.State == registry.NodeReturned:
+		return "went back to " + n.Running + "; " + counts
+	case n.State == registry.NodeLost:
+		return "has not acknowledged the end, and follows by itself: " + n.Error
+	}
+	return ""
 }
 
 // printEnd prints how a rollout has ended, and returns an error if it has failed.
@@ -167,14 +187,23 @@ func printEnd(g *cli.Globals, r *registry.Rollout) error {
 	case registry.RolloutDone:
 		return printResult(g, r, fmt.Sprintf("%s runs %s (sequence %d)", r.Plugin, newVersions(r), r.Sequence))
 	case registry.RolloutUndone:
-		failure = errors.New(term.Clean("the rollout was undone: " + r.Error))
+		failure = errors.New("the rollout was undone: " + cleanLines(r.Error))
 	default:
-		failure = errors.New(term.Clean("nothing changed: " + r.Error))
+		failure = errors.New("nothing changed: " + cleanLines(r.Error))
 	}
 	if g.Output == "json" {
 		return errors.Join(g.PrintJSON(r), failure)
 	}
 	return failure
+}
+
+// cleanLines is [term.Clean] for an error of several lines, such as the mistakes of a file.
+func cleanLines(text string) string {
+	lines := strings.Split(text, "\n")
+	for i := range lines {
+		lines[i] = term.Clean(lines[i])
+	}
+	return strings.Join(lines, "\n")
 }
 
 // newVersions names the version after a rollout. After a return to their files, nodes may have several.

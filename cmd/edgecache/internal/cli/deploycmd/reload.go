@@ -1,0 +1,129 @@
+package deploycmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/internal/base/term"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// ReloadCluster runs `edgecache reload --cluster`.
+func ReloadCluster(g *cli.Globals, cmd *cobra.Command, r registry.RolloutRequest) error {
+	if err := checkObserve(cmd, r.Observe); err != nil {
+		return err
+	}
+	r.Plugin = registry.ConfigRollout
+	return g.Ask(func(c *client.Client) error {
+		report, err := c.StartRollout(cmd.Context(), r)
+		if err != nil {
+			return err
+		}
+		cancelled := report.Ended() && strings.HasPrefix(report.Error, registry.RollbackAsked)
+		if report.Ended() && !cancelled { // only the report that is asked for has the node's own reasons
+			report, err = c.Rollout(cmd.Context(), r.Plugin)
+		}
+		if err == nil {
+			report, err = followRollout(g, cmd.Context(), c, r, report)
+		}
+		switch {
+		case err != nil:
+			return err
+		case cancelled:
+			return printResult(g, &report, "the reload that was under way is undone")
+		case report.State == registry.RolloutDone:
+			return endReload(g, &report, r.Undo)
+		}
+		return printEnd(g, &report)
+	})
+}
+
+// endReload prints a confirmed reload, and returns an error if it has left members out.
+func endReload(g *cli.Globals, r *registry.Rollout, undo bool) error {
+	var missed, unchanged, changedTo []string
+	for _, n := range r.Nodes {
+		if n.State != registry.NodeConfirmed {
+			missed = append(missed, n.Name)
+		} else if len(n.Changes) > 0 {
+			changedTo = append(changedTo, n.New)
+		}
+	}
+	for _, n := range r.Nodes {
+		if n.State == registry.NodeConfirmed && len(n.Changes) == 0 && changedTo != nil && !slices.Contains(changedTo, n.New) {
+			unchanged = append(unchanged, n.Name)
+		}
+	}
+	members := term.Plural(len(r.Nodes)-len(missed), "member")
+	text := "configuration reloaded on " + members
+	if undo {
+		text = "the last reload is undone on " + members + "; put the former files back too, because a restart takes the file"
+	} else if unchanged != nil {
+		fmt.Fprintln(g.Stderr, term.Clean("warning: the configuration has not changed on "+strings.Join(unchanged, ", ")+", and differs from the others; if the edit is still on its way, run this command again"))
+	}
+	if err := printResult(g, r, text); err != nil || missed == nil {
+		return err
+	}
+	return &cli.ExitError{Code: cli.ExitUnconfirmed, Err: errors.New(term.Clean("not confirmed by " + strings.Join(missed, ", ") + ": a start or edgecache reload applies the file there"))}
+}
+
+// printReload prints the table once all members have tried their files, and then their steps.
+func (p *rolloutProgress) printReload(r *registry.Rollout) {
+	if !p.staged && r.State != registry.RolloutStaging {
+		p.staged = true
+		printFiles(p.to, r)
+	}
+	for _, n := range r.Nodes {
+		switch {
+		case n.State == registry.NodeSwitched && r.Ended():
+			fmt.Fprintln(p.to, term.Clean(n.Name+": "+n.Error))
+		case n.State == registry.NodeSwitched:
+			p.tell(&n, "switched to "+n.New)
+		case len(n.Kept) > 0 && outcome(&n) != "":
+			p.tell(&n, "went back, except for "+strings.Join(n.Kept, ", ")+", because going back never restores access: correct its file, and reload")
+		default:
+			p.tell(&n, strings.TrimSuffix(outcome(&n), "; 0 of 0 calls failed"))
+		}
+	}
+}
+
+// printFiles prints what each member has found out about its file.
+func printFiles(w io.Writer, r *registry.Rollout) {
+	if !slices.ContainsFunc(r.Nodes, func(n registry.RolloutNode) bool { return n.Running != "" }) {
+		return // no member has staged anything, and the rollout's error says why
+	}
+	t := term.NewTable("NODE", "RUNS", "NEW", "CHANGES", "TRIED ON", "RESULT")
+	for _, n := range r.Nodes {
+		hash := func(version string) string { return cmp.Or(strings.TrimPrefix(version, "configuration "), "-") }
+		t.Row(n.Name, hash(n.Running), hash(n.New), cmp.Or(strings.Join(n.Changes, ", "), "-"), triedOn(n.Trial), fileResult(n))
+	}
+	_ = t.Print(w) // the command's last line reports an output that fails
+	if printDifferences(w, r) {
+		fmt.Fprintln(w, "\nthe other members keep their differences to themselves, because these may quote settings")
+	}
+	fmt.Fprintln(w)
+}
+
+func fileResult(n registry.RolloutNode) string {
+	if n.State != registry.NodeRefused { // a later error is printed with its step
+		n.Error = ""
+	}
+	switch {
+	case n.State == registry.NodeAway:
+		return "away: takes its file when it starts"
+	case n.State == registry.NodeUnmanaged:
+		return "its release cannot take part"
+	case n.Error != "", n.Trial != nil, n.New == "":
+		return trialResult(&n)
+	case len(n.Changes) == 0:
+		return "no change"
+	}
+	return "checked"
+}

@@ -1,0 +1,38 @@
+package deploycmd
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/registry"
+)
+
+func TestAReloadNamesWhoHadNoChangeAndFailsIfItLeavesMembersOut(t *testing.T) {
+	var out strings.Builder
+	err := endReload(&cli.Globals{Stdout: &out, Stderr: &out}, &registry.Rollout{Nodes: []registry.RolloutNode{
+		{Name: "a", State: registry.NodeConfirmed, New: "2", Changes: []string{"cache"}},
+		{Name: "b", State: registry.NodeConfirmed, New: "2"},
+		{Name: "c", State: registry.NodeConfirmed, New: "1"},
+		{Name: "d", State: registry.NodeAway},
+	}}, false)
+	if exit, ok := errors.AsType[*cli.ExitError](err); !ok || exit.Code != cli.ExitUnconfirmed || !strings.HasPrefix(err.Error(), "not confirmed by d:") {
+		t.Errorf("the error is %v", err)
+	}
+	if got := out.String(); !strings.Contains(got, "has not changed on c,") || !strings.HasSuffix(got, "reloaded on 3 members\n") {
+		t.Error(got)
+	}
+}
+
+func TestAnUndoneReloadSaysWhatAMemberKeeps(t *testing.T) {
+	var out strings.Builder
+	progress := rolloutProgress{to: &out, told: map[string]string{}}
+	progress.print(&registry.Rollout{Plugin: registry.ConfigRollout, State: registry.RolloutUndone, Nodes: []registry.RolloutNode{
+		{Name: "a", State: registry.NodeReturned, Kept: []string{"http.tokens"}},
+		{Name: "b", State: registry.NodeSwitched, Error: "it cannot go back"},
+	}})
+	if got := out.String(); !strings.HasPrefix(got, "a went back, except for http.tokens,") || !strings.HasSuffix(got, "\nb: it cannot go back\n") {
+		t.Error(got)
+	}
+}

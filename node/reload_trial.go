@@ -1,0 +1,68 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/edgecache/edgecache/node/config"
+	"github.com/edgecache/edgecache/plugins/adapter"
+	"github.com/edgecache/edgecache/plugins/guest"
+	"github.com/edgecache/edgecache/registry"
+)
+
+// try compares the plugins of a configuration with the running ones, and returns what other
+// members may learn of that.
+func (r *clusterReload) try(ctx context.Context, cfg *config.Config) (*registry.PluginTrial, error) {
+	n := r.node
+	plan, err := n.plugins.Prepare(cfg.Filters)
+	if err != nil {
+		return nil, r.conceal("a filter or a handler does not start", err)
+	}
+	defer plan.Abandon()
+	var adapters []adapter.Options
+	for _, entry := range cfg.Registries {
+		if entry.Type == "wasm" {
+			adapters = append(adapters, wasmOptions(&entry, parts{}))
+		}
+	}
+	found := plan.Compare(ctx, adapters, n.cache)
+	if len(found) == 0 || ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	whole := &registry.PluginTrial{}
+	var refusals []error
+	for _, c := range found {
+		t := c.Report()
+		whole.Names, whole.Requests, whole.Differing = whole.Names+t.Names, whole.Requests+t.Requests, whole.Differing+t.Differing
+		whole.Calls, whole.Differences = append(whole.Calls, t.Calls...), append(whole.Differences, t.Differences...)
+		whole.Unanswered = whole.Unanswered || t.Unanswered
+		if why := c.Refusal(); why != nil {
+			whole.Refusal = cmp.Or(whole.Refusal, fmt.Sprintf("its trial refuses the new version of %s (its log says why)", c.Name))
+			refusals = append(refusals, fmt.Errorf("%s %s: %w", c.Kind, c.Name, why))
+		}
+	}
+	slices.Sort(whole.Calls)
+	whole.Calls = slices.Compact(whole.Calls)
+	r.private.Store(&privateFindings{trial: whole})
+	refused := errors.Join(refusals...)
+	if !r.asked.DryRun && !r.asked.Force {
+		refused = plan.Judge(found, adapters)
+	}
+	if refused != nil && !r.asked.Force {
+		why := r.conceal("its trial refuses a plugin's new version", refused)
+		whole.Refusal = cmp.Or(whole.Refusal, why.Error())
+	}
+	return withoutAnswers(*whole), nil
+}
+
+// withoutAnswers leaves out the differences that quote a plugin's answers or errors, which may quote
+// its settings. Those of access have only a path and two statuses.
+func withoutAnswers(t registry.PluginTrial) *registry.PluginTrial {
+	t.Differences = slices.DeleteFunc(slices.Clone(t.Differences), func(d registry.PluginDifference) bool {
+		return d.Change != string(guest.ChangeAdmits) && d.Change != string(guest.ChangeRefuses)
+	})
+	return &t
+}
