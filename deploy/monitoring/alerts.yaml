@@ -150,6 +150,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} refuses the new module of the plugin {{ $labels.plugin }}, and runs the old one"
+      - alert: EdgecacheRolloutUndone
+        # Each member counts a rollout, and this makes one alert of them.
+        expr: max without (instance, pod, result) (increase(edgecache_plugins_rollouts_total{result="undone"}[30m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A rollout of {{ $labels.plugin }} was undone; the audit log of the member that got the command says why"
       - alert: EdgecacheCertificateEnds
         expr: (edgecache_node_certificates_ending > 0) * ignoring (node, version, flags) group_left (flags) edgecache_node_info
         for: 10m

@@ -226,6 +226,20 @@ tests:
           - exp_labels: {instance: edge-1, kind: reload_refused, severity: warning}
             exp_annotations: {summary: "edge-1 refused a new configuration, and runs with the old one"}
       - {eval_time: 6m, alertname: EdgecacheReloadRefused}
+  - interval: 1m # the first undone rollout makes one alert for all members
+    input_series:
+      - {series: 'edgecache_plugins_rollouts_total{instance="edge-1",plugin="shop",result="undone"}', values: '0 0 0 1x40'}
+      - {series: 'edgecache_plugins_rollouts_total{instance="edge-2",plugin="shop",result="undone"}', values: '0 0 0 1x40'}
+      - {series: 'edgecache_plugins_rollouts_total{instance="edge-1",plugin="zone",result="done"}', values: '0 1x40'}
+      - {series: 'edgecache_plugins_rollouts_total{instance="edge-1",plugin="zone",result="refused"}', values: '0 1x40'}
+    alert_rule_test:
+      - {eval_time: 2m30s, alertname: EdgecacheRolloutUndone}
+      - eval_time: 3m30s
+        alertname: EdgecacheRolloutUndone
+        exp_alerts:
+          - exp_labels: {plugin: shop, severity: warning}
+            exp_annotations: {summary: "A rollout of shop was undone; the audit log of the member that got the command says why"}
+      - {eval_time: 35m, alertname: EdgecacheRolloutUndone}
   - interval: 1m # one alert for all members
     input_series:
       - {series: 'edgecache_registry_collapsed{instance="edge-1",registry="consul"}', values: '0 stale'}
