@@ -48,6 +48,11 @@ func (c contest) onTwoCores() contest {
 	return c
 }
 
+func (c contest) withRanking() contest {
+	c.ranked = true
+	return c
+}
+
 // A starter runs one side's server on a bench of that side.
 type starter func(context.Context, *bench) (*entrant, error)
 
@@ -60,6 +65,7 @@ type entrant struct {
 	node       *node                                // nil: the server is not a node
 	front      front                                // only of a workload or a site
 	client     *http.Client                         // only of a site
+	list       *heldList                            // only of a node whose polls count, and which has no load
 	members    []*node                              // the further ones, if node is in a cluster
 	helpers    int                                  // the processes that count beyond one for each core
 	beside     bool                                 // it is the build of -beside, which comes last and is no peer
@@ -129,6 +135,10 @@ func (c contest) start(ctx context.Context, field *bench) ([]*entrant, error) {
 	entrants, err := c.startSides(ctx, field)
 	if err != nil {
 		return nil, err
+	}
+	if entrants[ourSide].load == nil {
+		_, err = c.play(ctx, entrants)
+		return entrants, err
 	}
 	warmUp := field.duration / 4
 	if c.lasting {

@@ -10,6 +10,7 @@ func figures() []figure {
 		clientFigures(),
 		protocolFigures(),
 		pluginFigures(),
+		scriptFilterFigures(),
 		handlerFigures(),
 		shippedFigures(),
 		strainFigures(),
@@ -94,7 +95,7 @@ func protocolFigures() []figure {
 
 func pluginFigures() []figure {
 	return []figure{
-		{"filter-c/hit", "a zone filter in C that keeps and reorders 20 instances against no filter", "≥ 0.90", atLeast(0.90), filterHit("c")},
+		{"filter-c/hit", "a zone filter in C that keeps and reorders 20 instances, for 50 services in turn and clients in 12 zones, against no filter", "≥ 0.90", atLeast(0.90), filterHit("c")},
 		{"filter-rust/hit", "the same in Rust", "≥ 0.90", atLeast(0.90), filterHit("rust")},
 		{"filter-as/hit", "the same in AssemblyScript", "≥ 0.90", atLeast(0.90), filterHit("as")},
 		{"filter-go/hit", "the same in Go", "≥ 0.85", atLeast(0.85), filterHit("go")},
@@ -102,6 +103,7 @@ func pluginFigures() []figure {
 		{"adapter-rust/over", "the same in Rust", "≤ 50 µs", atMost(50), by(adapterOver("rust"))},
 		{"adapter-as/over", "the same in AssemblyScript", "≤ 50 µs", atMost(50), by(adapterOver("as"))},
 		{"adapter-c/over", "the same in C", "≤ 50 µs", atMost(50), by(adapterOver("c"))},
+		costsAtMost("adapter/poll", "a script's poll of 20 000 services, of which one has changed, against that of httpjson", 2.5, largePolls()),
 		{"filter-go/start", "milliseconds from exec to the first answer through a filter in Go that was compiled before", "≤ 60 ms", atMost(60), by(filterStart)},
 		{"tools/start", "seconds from exec until the tools of 400 MCP servers are known, while 50 others hang and 50 refuse", "≤ 5 s", atMost(5), by(toolsStart)},
 		{"tools/search", "milliseconds of a search over these servers", "≤ 1 ms", atMost(1), by(toolsSearch)},

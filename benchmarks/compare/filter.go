@@ -14,38 +14,31 @@ import (
 // something to prefer.
 const inZone = "--set=node.zone=eu-1b"
 
-// filterInstances is how many instances the filtered service has.
+// filterInstances is how many instances a filtered service has.
 const filterInstances = 20
 
 // filterHit compares lookups through the zone filter of a language, which keeps
 // all instances and puts those of the client's zone first, with lookups without
 // a filter.
 func filterHit(language string) contest {
+	l := lookups{services: usualServices, instances: filterInstances, values: allZones, header: "Edgecache-Zone"}
+	start := func(ctx context.Context, b *bench, side, filters string, want choice) (*entrant, error) {
+		n, err := l.startNode(ctx, b, filters)
+		if err != nil {
+			return nil, err
+		}
+		e, err := l.enter(b, side, n.process, n.data, want, connections)
+		e.node = n
+		return e, err
+	}
 	filtered := func(ctx context.Context, b *bench) (*entrant, error) {
 		module, manifest, err := b.zoneFilter(ctx, language)
 		if err != nil {
 			return nil, err
 		}
-		n, err := b.startFiltered(ctx, "filter-"+language, fmt.Sprintf("filters:\n  - {name: zone, plugin: %q, manifest: %q}", module, manifest))
-		if err != nil {
-			return nil, err
-		}
-		body, header, err := get(n.service(name))
-		if err != nil {
-			return nil, err
-		}
-		if applied := header.Get("Edgecache-Filter"); applied != "zone=applied" || strings.Count(string(body), `"id":`) != filterInstances || !strings.Contains(string(body), `"instances":[{"id":"web-01"`) {
-			return nil, fmt.Errorf("Edgecache-Filter %q, body %.300s: all instances, those of eu-1b first, expected", applied, body)
-		}
-		return wrkLoad{url: n.service(name)}.ofNode(b, "filter in "+language, n), nil
+		return start(ctx, b, "filter in "+language, fmt.Sprintf("filters:\n  - {name: zone, plugin: %q, manifest: %q}", module, manifest), nearFirst)
 	}
-	unfiltered := func(ctx context.Context, b *bench) (*entrant, error) {
-		n, err := b.startFiltered(ctx, "unfiltered", "")
-		if err != nil {
-			return nil, err
-		}
-		return wrkLoad{url: n.service(name)}.ofNode(b, "no filter", n), nil
-	}
+	unfiltered := func(ctx context.Context, b *bench) (*entrant, error) { return start(ctx, b, "no filter", "", unchosen) }
 	return contest{ours: filtered, peers: []starter{unfiltered}, lasting: true}
 }
 
@@ -90,17 +83,7 @@ func filterStart(ctx context.Context, b *bench) (result, error) {
 	return r, n.stop()
 }
 
-// startFiltered runs a node whose clients are all in zone eu-1b.
-func (b *bench) startFiltered(ctx context.Context, label, filters string) (*node, error) {
-	n, config, err := b.configureFiltered(label, filters)
-	if err != nil {
-		return nil, err
-	}
-	_, err = b.exec(ctx, n, config, "/v1/services/"+name, inZone)
-	return n, err
-}
-
-// configureFiltered writes the configuration for startFiltered.
+// configureFiltered writes the configuration of a node with two services.
 func (b *bench) configureFiltered(label, filters string) (*node, string, error) {
 	var services strings.Builder
 	services.WriteString("services:\n")

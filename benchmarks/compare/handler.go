@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	_ "embed"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -16,7 +18,7 @@ import (
 //go:embed testdata/forward/forward.wasm
 var forwardInRust string
 
-// A task is what a handler, njs and workerd do for a request, in front of equal origins.
+// A task is what a handler, nginx and workerd do for a request, in front of equal origins.
 type task struct {
 	path   string
 	script string // a module, without its manifest; "": the recipe jwt
@@ -26,15 +28,17 @@ type task struct {
 	tokens *tokens // nil: requests have none
 }
 
-// slow returns the task with so few connections that a script answers all requests of a turn within that turn.
+// fewConnections let a script answer all requests of a turn within that turn.
+const fewConnections = 16
+
 func (t task) slow() task {
-	t.conns = 16
+	t.conns = fewConnections
 	return t
 }
 
 func fetchOf(body string) string { return "export default { async fetch(request) { " + body + " } };" }
 
-// The tasks. njsScript has the same for nginx.
+// The tasks. njsScript and luaScript have the same for nginx.
 var (
 	forwarding  = task{path: originPath + name, status: http.StatusOK, want: document, script: fetchOf(`return fetch(request);`)}
 	redirecting = task{path: "/old?id=1", status: http.StatusMovedPermanently, want: "/new?id=1",
@@ -147,6 +151,20 @@ func (t task) startNode(ctx context.Context, b *bench, side, filters, cacheStatu
 	return t.checked(t.load(b, base).ofNode(b, side, n), base, cacheStatus, o)
 }
 
+// startNginx starts nginx with a script and its servers, and loads that of the setting.
+func (t task) startNginx(ctx context.Context, b *bench, l language, script, servers string, count int, setting scriptSetting) (*entrant, error) {
+	o, err := b.newQuickOrigin(`"1"`)
+	if err != nil {
+		return nil, err
+	}
+	server, bases, err := l.start(ctx, b, o.address, script, servers, count)
+	if err != nil {
+		return nil, err
+	}
+	base := bases[setting.server]
+	return t.checked(t.load(b, base).entrant(b, setting.name, server), base, "", o)
+}
+
 func (t task) load(b *bench, base string) wrkLoad {
 	l := wrkLoad{url: base + t.path, connections: t.conns}
 	if t.tokens != nil {
@@ -206,7 +224,7 @@ func (t task) checkAnswer(base, token, cacheStatus string) error {
 	if err != nil {
 		return err
 	}
-	right := string(body) == t.want
+	right := sameJSON(body, []byte(t.want))
 	switch t.status {
 	case http.StatusMovedPermanently:
 		right = strings.HasSuffix(resp.Header.Get("Location"), t.want)
@@ -218,4 +236,10 @@ func (t task) checkAnswer(base, token, cacheStatus string) error {
 		return fmt.Errorf("%s: %d %v %.200q; %d, %q in Cache-Status and %.200q expected", req.URL, resp.StatusCode, resp.Header, body, t.status, cacheStatus, t.want)
 	}
 	return nil
+}
+
+// sameJSON ignores the order of keys, which the tables of Lua do not keep.
+func sameJSON(a, b []byte) bool {
+	var one, other any
+	return json.Unmarshal(a, &one) == nil && json.Unmarshal(b, &other) == nil && reflect.DeepEqual(one, other)
 }

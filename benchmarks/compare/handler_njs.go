@@ -1,17 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
-
-	"github.com/edgecache/edgecache/registry/registrytest"
 )
-
-// njsModule is where Debian has the module. NGINX_JS_MODULE names another file.
-const njsModule = "/usr/lib/nginx/modules/ngx_http_js_module.so"
 
 // njsScript does the tasks with the nginx module's own means, subrequests and a body filter. njs keeps
 // nothing between requests, so it imports the key for each.
@@ -61,15 +53,18 @@ async function verdict(r) {
 export default { redirect, edit, join, filterBody, filterHead, forward, guard, verdict };
 `
 
-// njsServers join the block http of nginxConfig. The key has $uri, because the $request_uri of a subrequest is that
-// of its parent. The third server keeps what the first one answers, and the last one keeps its verdicts on tokens.
-const njsServers = `js_import task from %[1]s;
+// scriptedProxy has $uri in the key, because the $request_uri of a subrequest is that of its parent.
+const scriptedProxy = `
 	proxy_http_version 1.1;
 	proxy_set_header Connection "";
 	proxy_cache_key $server_port$uri$is_args$args;
-	proxy_cache_valid 200 301 1h;
+	proxy_cache_valid 200 301 1h;`
+
+// njsServers join the block http of nginxConfig. The third server keeps what the first one answers, and the last one
+// keeps its verdicts on tokens.
+const njsServers = scriptedProxy + `
 	server {
-		listen 127.0.0.1:%[2]s;
+		listen 127.0.0.1:%[1]s;
 		location = /old { js_content task.redirect; }
 		location /edited { js_content task.edit; }
 		location = /verdict { js_content task.verdict; }
@@ -77,69 +72,47 @@ const njsServers = `js_import task from %[1]s;
 		location /services/ { internal; proxy_pass http://origin; proxy_cache edge; }
 	}
 	server {
-		listen 127.0.0.1:%[3]s;
+		listen 127.0.0.1:%[2]s;
 		location = /edited { proxy_pass http://origin/services/web; proxy_cache edge; js_header_filter task.filterHead; js_body_filter task.filterBody; }
 	}
 	server {
-		listen 127.0.0.1:%[4]s;
-		location / { proxy_pass http://127.0.0.1:%[2]s; proxy_cache edge; }
+		listen 127.0.0.1:%[3]s;
+		location / { proxy_pass http://127.0.0.1:%[1]s; proxy_cache edge; }
 	}
 	server {
-		listen 127.0.0.1:%[5]s;
+		listen 127.0.0.1:%[4]s;
 		location / { js_content task.forward; }
 		location @cached { proxy_pass http://origin; proxy_cache edge; }
 	}
 	server {
-		listen 127.0.0.1:%[6]s;
+		listen 127.0.0.1:%[5]s;
 		location / { js_content task.guard; }
 		location @cached { proxy_pass http://origin; proxy_cache edge; }
 	}
 	server {
-		listen 127.0.0.1:%[7]s;
+		listen 127.0.0.1:%[6]s;
 		location / { auth_request /verdict; proxy_pass http://origin; proxy_cache edge; }
-		location = /verdict { internal; proxy_pass http://127.0.0.1:%[2]s; proxy_cache edge; proxy_cache_key $http_authorization; }
+		location = /verdict { internal; proxy_pass http://127.0.0.1:%[1]s; proxy_cache edge; proxy_cache_key $http_authorization; }
 	}
 `
 
-// An njsSetting is one of njsServers.
-type njsSetting struct {
+// A scriptSetting is one of njsServers, or of luaServers.
+type scriptSetting struct {
 	name   string
 	server int
 }
 
 var (
-	njsContent     = njsSetting{"njs", 0}
-	njsFilter      = njsSetting{"njs, body filter", 1}
-	njsCached      = njsSetting{"proxy_cache before njs", 2}
-	njsForward     = njsSetting{"njs", 3}
-	njsGuard       = njsSetting{"njs", 4}
-	njsGuardCached = njsSetting{"auth_request and proxy_cache before njs", 5}
+	njsContent     = scriptSetting{"njs", 0}
+	njsFilter      = scriptSetting{"njs, body filter", 1}
+	njsCached      = scriptSetting{"proxy_cache before njs", 2}
+	njsForward     = scriptSetting{"njs", 3}
+	njsGuard       = scriptSetting{"njs", 4}
+	njsGuardCached = scriptSetting{"auth_request and proxy_cache before njs", 5}
 )
 
-func (t task) nginx(setting njsSetting) starter {
+func (t task) njs(setting scriptSetting) starter {
 	return func(ctx context.Context, b *bench) (*entrant, error) {
-		module := cmp.Or(os.Getenv("NGINX_JS_MODULE"), njsModule)
-		if _, err := os.Stat(module); err != nil {
-			return nil, missing(filepath.Base(module), "scripts/install/peers installs libnginx-mod-http-js")
-		}
-		o, err := b.newQuickOrigin(`"1"`)
-		if err != nil {
-			return nil, err
-		}
-		script, err := b.write("task.js", fmt.Sprintf(njsScript, issuerSPKI(), issuer, audience))
-		if err != nil {
-			return nil, err
-		}
-		ports, err := registrytest.FreePorts(6)
-		if err != nil {
-			return nil, err
-		}
-		servers := fmt.Sprintf(njsServers, script, ports[0], ports[1], ports[2], ports[3], ports[4], ports[5])
-		server, _, err := b.startNginx(ctx, o.address, "", nginxPlain.directives+servers, "load_module "+module+";")
-		if err != nil {
-			return nil, err
-		}
-		base := "http://127.0.0.1:" + ports[setting.server]
-		return t.checked(t.load(b, base).entrant(b, setting.name, server), base, "", o)
+		return t.startNginx(ctx, b, njs, fmt.Sprintf(njsScript, issuerSPKI(), issuer, audience), njsServers, 6, setting)
 	}
 }

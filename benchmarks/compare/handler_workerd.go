@@ -48,36 +48,43 @@ var (
 
 func findWorkerd() (string, error) { return testkit.Find("workerd", "workerd") }
 
+// startWorkerd runs workerd, and returns its URL. files returns those that workerdConfig names.
+func (b *bench) startWorkerd(ctx context.Context, origin string, files func(base string) map[string]string) (*process, string, error) {
+	program, err := findWorkerd()
+	if err != nil {
+		return nil, "", missing("workerd", "scripts/install/workerd installs it")
+	}
+	ports, err := registrytest.FreePorts(1)
+	if err != nil {
+		return nil, "", err
+	}
+	address := "127.0.0.1:" + ports[0]
+	base := "http://" + address
+	all := files(base)
+	all["config.capnp"] = fmt.Sprintf(workerdConfig, origin, address)
+	for file, text := range all {
+		if _, err := b.write(file, text); err != nil {
+			return nil, "", err
+		}
+	}
+	server, err := b.start(ctx, accepts(address), program, "serve", "config.capnp")
+	return server, base, err
+}
+
 func (t task) workerd(setting workerdSetting) starter {
 	return func(ctx context.Context, b *bench) (*entrant, error) {
-		program, err := findWorkerd()
-		if err != nil {
-			return nil, missing("workerd", "scripts/install/workerd installs it")
-		}
 		o, err := b.newQuickOrigin(`"1"`)
 		if err != nil {
 			return nil, err
 		}
-		ports, err := registrytest.FreePorts(1)
-		if err != nil {
-			return nil, err
-		}
-		address := "127.0.0.1:" + ports[0]
-		base := "http://" + address
 		module, err := t.module(ctx, false)
 		if err != nil {
 			return nil, err
 		}
-		for file, text := range map[string]string{
-			"task.js": module, "main.js": workerdMain, "setup.js": workerdSetup,
-			"settings.json": fmt.Sprintf(`{"base": %q, "keeps": %q, "config": %s}`, base, setting.keeps, guardConfig()),
-			"config.capnp":  fmt.Sprintf(workerdConfig, o.address, address),
-		} {
-			if _, err := b.write(file, text); err != nil {
-				return nil, err
-			}
-		}
-		server, err := b.start(ctx, accepts(address), program, "serve", "config.capnp")
+		server, base, err := b.startWorkerd(ctx, o.address, func(base string) map[string]string {
+			return map[string]string{"task.js": module, "main.js": workerdMain, "setup.js": workerdSetup,
+				"settings.json": fmt.Sprintf(`{"base": %q, "keeps": %q, "config": %s}`, base, setting.keeps, guardConfig())}
+		})
 		if err != nil {
 			return nil, err
 		}

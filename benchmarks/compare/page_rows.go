@@ -22,7 +22,11 @@ const ofTheRule = "of twice `cache.memory` plus 256 MiB"
 // disk for the restart, and lets clients wait for a change.
 func pageSections(entries, clients int) []section {
 	waiting := grouped(float64(clients)) + " blocking queries of Consul's API"
-	const zipfConditions = "64 000 names of 1 KB, 32 MiB"
+	const (
+		zipfConditions = "64 000 names of 1 KB, 32 MiB"
+		zoneConditions = "reorders 20 instances; 50 services in turn, 12 zones; verdicts are cached"
+		nearConditions = "one zone of 100 instances; 50 services in turn, 12 values"
+	)
 	return []section{
 		{"Lookups", "Lookups, against other servers", []row{
 			{"hit/nginx", "×", "a hit, against nginx's `proxy_cache`", "1 KB", "hit, nginx"},
@@ -90,19 +94,25 @@ func pageSections(entries, clients int) []section {
 			{"resident/file", ofTheRule, "the same with a `file` registry, which the node holds whole", "50 000 services of 3 instances", ""},
 		}},
 		{"WebAssembly plugins", "Hits through a WebAssembly filter (verdict cached), against no filter", []row{
-			{"filter-rust/hit", "×", "a hit through a filter in Rust, against no filter", "reorders 20 instances, verdict is cached", "filter in Rust"},
-			{"filter-go/hit", "×", "a hit through a filter in Go, against no filter", "reorders 20 instances, verdict is cached", "filter in Go"},
+			{"filter-rust/hit", "×", "a hit through a filter in Rust, against no filter", zoneConditions, "filter in Rust"},
+			{"filter-go/hit", "×", "a hit through a filter in Go, against no filter", zoneConditions, "filter in Go"},
+			{"filter/services", "×", "a cacheable script's filter for 50 services in turn, against one service", "one zone of 100 instances", ""},
+			{"filter/values", "×", "the same for 12 values of a header, against one value", "one zone of 100 instances", ""},
+			{"filter/nginx", "×", "the same for both, against nginx with Lua or njs", nearConditions, ""},
+			{"filter/nginx-run", "×", "the same, not cached", nearConditions, ""},
+			{"filter/workerd-run", "×", "the same, not cached, against workerd", nearConditions, ""},
 			{"hostile/hit", "×", "hits a second while eight calls of another name's filter loop endlessly, against hits alone", "the node has one core", ""},
 			{"adapter-go/over", "µs", "time that an adapter in Go adds to a fetch", "8 instances, one HTTP request", ""},
+			{"adapter/poll", "×", "a script's poll, against that of `httpjson`", "20 000 services of 3 instances; one has changed", ""},
 		}},
 		{"Handlers", "", []row{
-			{"handler/redirect", "×", "a cached redirect of a [handler](../extend/handlers.md), against nginx with njs", "a script", ""},
+			{"handler/redirect", "×", "a cached redirect of a [handler](../extend/handlers.md), against nginx with Lua or njs", "a script", ""},
 			{"handler/edit", "×", "a cached result that changes a body, against nginx's `proxy_cache` before njs", "1 KB of JSON", ""},
 			{"handler/join", "×", "a cached join, against the same", "two responses of 1 KB", ""},
-			{"handler/forward-run", "×", "a script that passes a hit on and is not cached, against njs", "1 KB; 16 connections", ""},
-			{"handler/redirect-run", "×", "a redirect that is not cached, against njs", "both scripts run for each request; 16 connections", ""},
-			{"handler/edit-run", "×", "a changed body that is not cached, against njs", "1 KB of JSON, which is a hit on both sides; 16 connections", ""},
-			{"handler/join-run", "×", "a join that is not cached, against njs", "two hits of 1 KB; 16 connections", ""},
+			{"handler/forward-run", "×", "a script that passes a hit on and is not cached, against Lua or njs", "1 KB; 16 connections", ""},
+			{"handler/redirect-run", "×", "a redirect that is not cached, against Lua or njs", "both scripts run for each request; 16 connections", ""},
+			{"handler/edit-run", "×", "a changed body that is not cached, against Lua or njs", "1 KB of JSON, which is a hit on both sides; 16 connections", ""},
+			{"handler/join-run", "×", "a join that is not cached, against Lua or njs", "two hits of 1 KB; 16 connections", ""},
 			{"handler/hono-run", "×", "the changed body behind Hono with CORS, not cached, against njs without a library", "1 KB of JSON; 16 connections", ""},
 			{"handler/jwt-known", "×", "a hit behind the recipe `jwt`, against nginx's `auth_request` with cached verdicts", "ES256, 200 known tokens", ""},
 			{"handler/jwt-new", "×", "the same with a new token in each request, against njs", "ES256; 16 connections", ""},

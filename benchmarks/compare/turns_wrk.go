@@ -22,6 +22,7 @@ type wrkLoad struct {
 	once        bool                     // no token may be sent twice
 	path        string
 	paths       []string // of equal length, in place of path and names
+	requests    []string // whole ones of equal length, in place of all that
 	long        int      // the size of answers that outlast a turn, whose parts count; 0: whole answers count
 }
 
@@ -50,6 +51,8 @@ func (w wrkLoad) generator(b *bench, round int) (generator, error) {
 	var width int
 	answers := w.answers
 	switch {
+	case w.requests != nil:
+		values, width = []byte(strings.Join(w.requests, "")), len(w.requests[0])
 	case w.paths != nil:
 		values, width, w.path = []byte(strings.Join(w.paths, "")), len(w.paths[0]), nameVerb
 	case w.names != nil:
