@@ -313,6 +313,15 @@ func charge(k registry.Key, rec *registry.Record) uint32 {
 // unsettled reports whether the registry has yet to confirm its last answer.
 func (e *entry) unsettled() bool { return e.empties > 0 || e.behindSince > 0 || e.provisional > 0 }
 
+// restsOn reports whether e has the record that a watch has reported, and lacks nothing that the same report would
+// give it again. e may be nil.
+func (e *entry) restsOn(w *watch, r report) bool {
+	if e.record() == nil || e.watch != w || e.rec.Hash() != r.hash {
+		return false
+	}
+	return e.undoubted() && e.flags.Load()&(unannounced|spare) == 0
+}
+
 // supersedes reports whether e is at least as new as an entry that a lookup has served.
 // That may be nil.
 func (e *entry) supersedes(served *entry) bool {

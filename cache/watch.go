@@ -304,7 +304,8 @@ func (ws *watches) watchOnce(ctx context.Context, w *watch) error {
 		ws.watchChanged(w, false)
 	})
 	defer silence.Stop()
-	call, meter := registry.MeterAge(u.pacingAll(ws.withUse(ctx, w), &ratelimit.Ticket{}))
+	ctx = shared.WithRepeats(ws.withUse(ctx, w), func(name string) bool { return ws.applyRepeat(w, name) })
+	call, meter := registry.MeterAge(u.pacingAll(ctx, &ratelimit.Ticket{}))
 	emit := func(ev registry.Event) {
 		was, _ := w.progress(ws.now())
 		if !ofAll(ev) || w.synced.Load() > 0 && !u.failure(u.ctx, ev.Err).Timeout {
@@ -623,6 +624,16 @@ func (rs *reports) repeats(name string) bool {
 	defer rs.mu.Unlock()
 	_, ok := rs.since[name]
 	return ok
+}
+
+// standing returns what the last complete list has said of a name. It is zero if a later report has replaced that.
+func (rs *reports) standing(name string) report {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	if _, replaced := rs.since[name]; replaced {
+		return report{}
+	}
+	return rs.listed[name]
 }
 
 // endList makes the reports since the last complete list the new list, and returns it.

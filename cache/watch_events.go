@@ -102,6 +102,27 @@ func (ws *watches) applyToName(w *watch, ev registry.Event, r reply, asOf regist
 	return true
 }
 
+// applyRepeat counts a name towards the list under way, as the last list had it. It returns false and does
+// nothing if storing that record again would make a difference.
+func (ws *watches) applyRepeat(w *watch, asked string) bool {
+	name, ok := w.up.localName(asked)
+	last := w.reports.standing(name)
+	if !ok || last == (report{}) {
+		return false
+	}
+	key := registry.Key{Registry: w.up.Name, Name: name}
+	ws.order.Lock()
+	held := ws.mem.peek(key)
+	needless := held == nil && !ws.wantedLocked(w.up, key) || held.restsOn(w, last) && ws.modeOfLocked(held) == registry.ModeNone
+	position := ws.gens.Position()
+	ws.order.Unlock()
+	if needless {
+		w.reports.note(name, last)
+		w.asOf = position // as after any event
+	}
+	return needless
+}
+
 // listedAsOf returns the position of a record in a watch's first list. After a hard
 // invalidation it is that of the watch's beginning, so the old record does not come
 // back. Other modes allow the probation to settle it, which saves a fetch for each name.

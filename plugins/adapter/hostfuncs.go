@@ -190,7 +190,7 @@ func (i *instance) emit(stack []uint64) {
 		return
 	}
 	name := string(i.Bytes(stack[1], uint64(min(uint32(stack[2]), maxOutput))))
-	e, unusable, charged := emitted{op: op, name: name}, checkName(name), 64
+	e, unusable := emitted{op: op, name: name, charged: 64}, checkName(name)
 	if op == emitUpsert {
 		e.expiry, c.expiry = c.expiry, expiry{}
 	}
@@ -199,10 +199,10 @@ func (i *instance) emit(stack []uint64) {
 	case size > maxOutput:
 		e.err = fmt.Errorf("emit of %s: %d bytes, at most %d expected", name, size, maxOutput)
 	default:
-		charged = e.read(i.Bytes(stack[3], uint64(size)), c.recorded)
+		c.takeRecord(&e, i.Bytes(stack[3], uint64(size)))
 	}
 	stack[0] = guest.CodeOK
-	switch c.emitted += len(name) + charged; {
+	switch c.emitted += len(name) + e.charged; {
 	case c.emitted > maxEmitted:
 		stack[0] = c.ends("output", guest.CodeTooLarge, "emit of %.100q: more than %d bytes of a poll, an instance being at least %d", name, maxEmitted, leastCharged)
 	case unusable != nil:
@@ -212,18 +212,23 @@ func (i *instance) emit(stack []uint64) {
 	}
 }
 
-// read sets the record of an upsert, or an error that affects only this name. It returns
-// the bytes that count towards maxEmitted.
-func (e *emitted) read(text []byte, keepText bool) (charged int) {
+// takeRecord completes an upsert. Most records of a poll are those of the last one, and these stay unread.
+func (c *call) takeRecord(e *emitted, text []byte) {
+	if last := c.known.last(e.name); last.plain && e.expiry.in == 0 && bytes.Equal(last.text, text) {
+		*e = last
+	} else if e.read(text); e.err == nil && c.recorded {
+		e.text, e.plain = bytes.Clone(text), e.expiry.in == 0 && len(e.rec.DataErrors) == 0
+	}
+}
+
+// read sets the record of an upsert, or an error that affects only this name.
+func (e *emitted) read(text []byte) {
 	rec, err := readRecord(e.name, text)
 	if err != nil {
-		e.err = fmt.Errorf("emit of %s: %w", e.name, err)
-		return max(len(text), leastCharged)
+		e.err, e.charged = fmt.Errorf("emit of %s: %w", e.name, err), max(len(text), leastCharged)
+		return
 	}
-	if e.rec = rec; keepText {
-		e.text = bytes.Clone(text)
-	}
-	return max(len(text), leastCharged*(len(rec.Instances)+len(rec.Versions)))
+	e.rec, e.charged = rec, max(len(text), leastCharged*(len(rec.Instances)+len(rec.Versions)))
 }
 
 // readRecord reads a record from its JSON form, which must be that of the given

@@ -202,7 +202,7 @@ func (p *poller) call(ctx context.Context, f *fullPoll, i *instance) (_ *pollRes
 			return nil, err
 		}
 	}
-	c, wait, err := i.pollFrom(ctx, nil, &f.pulse)
+	c, wait, err := i.pollFrom(ctx, nil, nil, &f.pulse)
 	if err == nil {
 		err = p.gen.admit(c, true, nil)
 	}

@@ -39,7 +39,8 @@ type pagedRegistry struct {
 	takes           time.Duration // for all pages
 	waits           time.Duration // in a long poll
 	long, unwatched bool
-	beside          string // follows the record of each page
+	beside          string        // follows the record of each page
+	memory          registry.Size // of the cache; 0: the default
 
 	t            *testing.T
 	cache        *cache.Cache
@@ -78,6 +79,7 @@ func (p *pagedRegistry) run(t *testing.T, poll time.Duration, test func(*testing
 		p.adapter = a
 		adapter.ConnectTo(a, func(string) net.Conn { return pipedHTTP(p.serve) })
 		options := cache.Defaults()
+		options.Memory = cmp.Or(p.memory, options.Memory)
 		options.Registries = []cache.Registry{{Name: "r", Kind: registry.KindService, Source: a, KeepSource: true, Watch: !p.unwatched, Retries: 1, WarmUpTo: 100}}
 		c, err := cache.New(options)
 		if err == nil {

@@ -35,7 +35,7 @@ func (s *state) apply(c *call, evidence registry.Evidence) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c.lists(s.names == nil) {
-		s.names, s.folded, s.deliberate = map[string]emitted{}, nil, c.deliberate
+		s.names, s.folded, s.deliberate = make(map[string]emitted, len(c.emits)), nil, c.deliberate
 	}
 	for _, e := range c.emits {
 		switch e.op {
@@ -47,6 +47,16 @@ func (s *state) apply(c *call, evidence registry.Evidence) {
 		}
 	}
 	s.evidence = evidence
+}
+
+// last returns the last emit of a name, without its record, or the zero value. s may be nil.
+func (s *state) last(name string) emitted {
+	if s == nil {
+		return emitted{}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.names[name]
 }
 
 // expect notes that the next round begins within a pause.
@@ -232,7 +242,7 @@ func (i *instance) pollAll(ctx context.Context) (*state, error) {
 	if i.poll == nil { // another generation has just taken over
 		return nil, guest.Fail("busy", errReplaced)
 	}
-	c, _, err := i.pollFrom(ctx, nil, new(pulse))
+	c, _, err := i.pollFrom(ctx, nil, nil, new(pulse))
 	if err == nil {
 		err = i.gen.admit(c, true, nil)
 	}

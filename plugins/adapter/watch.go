@@ -136,7 +136,7 @@ func (w *watch) poll(ctx context.Context) (time.Duration, error) {
 	if err := w.prepare(ctx); err != nil {
 		return 0, err
 	}
-	c, wait, err := w.instance.pollFrom(ctx, w.cursor, &w.state.pulse)
+	c, wait, err := w.instance.pollFrom(ctx, w.cursor, w.state, &w.state.pulse)
 	w.likePoller = w.likePoller && err != nil && ctx.Err() != nil // a poll that the cache ends has shown nothing
 	switch {
 	case err != nil && ctx.Err() == nil && c.isStillWaiting():
@@ -173,11 +173,11 @@ func (w *watch) endPoll(ctx context.Context, c *call, wait int32, evidence regis
 	return time.Duration(wait) * time.Millisecond, nil
 }
 
-// pollFrom makes one call of ec_poll.
-func (i *instance) pollFrom(ctx context.Context, cursor *string, p *pulse) (c *call, wait int32, err error) {
+// pollFrom makes one call of ec_poll. known may be nil.
+func (i *instance) pollFrom(ctx context.Context, cursor *string, known *state, p *pulse) (c *call, wait int32, err error) {
 	ctx, cancel := context.WithTimeout(ctx, pollTime)
 	defer cancel()
-	c = &call{ctx: ctx, from: cursor, polls: true, recorded: true, most: maxPolled, pulse: p}
+	c = &call{ctx: ctx, from: cursor, known: known, polls: true, recorded: true, most: maxPolled, pulse: p}
 	p.restart()
 	defer p.beat()
 	switch wait, err = i.timed(i.poll, c); {
@@ -261,8 +261,10 @@ func (w *watch) sign(err error) error {
 // pass turns the emits of a poll into events.
 func (w *watch) pass(ctx context.Context, c *call) error {
 	whole := w.cursor == nil
-	emits := append(w.due, c.emits...)
-	w.due = nil
+	emits := c.emits
+	if len(w.due) > 0 {
+		emits, w.due = append(w.due, emits...), nil
+	}
 	for _, e := range emits {
 		if e.op == emitAnew {
 			whole = true
@@ -271,6 +273,12 @@ func (w *watch) pass(ctx context.Context, c *call) error {
 		}
 		if len(w.names) > 0 && !slices.Contains(w.names, e.name) {
 			continue
+		}
+		if e.repeats() {
+			if whole && shared.Repeat(ctx, e.name) {
+				continue
+			}
+			e.read(e.text)
 		}
 		if e.op == emitInvalidate && w.gen.onlyPolls() {
 			e.err = errNeedsLookup

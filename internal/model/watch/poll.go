@@ -34,3 +34,20 @@ func Poll(ctx context.Context, poll func() error) error {
 	registry.Attest(ctx, registry.Evidence{Asked: time.Now()})
 	return poll()
 }
+
+type repeatKey struct{}
+
+// WithRepeats returns the context for a watch whose receiver answers [Repeat].
+func WithRepeats(ctx context.Context, repeat func(name string) bool) context.Context {
+	return context.WithValue(ctx, repeatKey{}, repeat)
+}
+
+// Repeat tells the receiver of a watch that a complete list has a name, with the record that was last
+// emitted. It takes the place of that event, so that nobody decodes and stores the record once more. If it returns
+// false, the receiver needs the event all the same, for example because it has evicted or invalidated its copy.
+//
+// It is for a watch that ends each list with EventSynced. One that reports only changes has a [Tracker].
+func Repeat(ctx context.Context, name string) bool {
+	repeat, ok := ctx.Value(repeatKey{}).(func(string) bool)
+	return ok && repeat(name)
+}
