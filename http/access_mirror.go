@@ -310,27 +310,25 @@ func (g *mirrorGuest) Lookup(ctx context.Context, q *registry.Query) (registry.A
 	return g.control.server.reader.answerer.Engine.Lookup(ctx, q)
 }
 
-func (g *mirrorGuest) Hold(ctx context.Context) (allowed context.Context, release func(), err error) {
+func (g *mirrorGuest) Hold(end func()) (release func(), err error) {
 	s := g.control.server
 	if s.data.enterWait() != nil {
-		return nil, nil, problem.RateLimited.Because("as many requests wait as http.limits.waiters allows")
+		return nil, problem.RateLimited.Because("as many requests wait as http.limits.waiters allows")
 	}
-	allowed, cancel := context.WithCancel(ctx)
 	unwatch := func() {}
 	if g.raw != nil {
-		unwatch = s.present.watch(g.raw, cancel)
+		unwatch = s.present.watch(g.raw, end)
 	}
-	release = func() {
-		cancel()
+	leave := func() {
 		unwatch()
 		s.data.leaveWait()
 	}
 	if g.scope == "" {
-		return allowed, release, nil
+		return leave, nil
 	}
 	held := g.port.hold(string(g.credential), g.scope, g.token, g.access)
-	stop, leave := context.AfterFunc(held.ctx, cancel), release
-	return allowed, func() {
+	stop := context.AfterFunc(held.ctx, end)
+	return func() {
 		stop()
 		held.release()
 		leave()

@@ -178,12 +178,22 @@ func (c *conn) token() string {
 	return password
 }
 
-// hold is [access.Guest.Hold] for the request.
+// hold is [access.Guest.Hold] for the request. The context also ends with the server, or with the fetch of a handler.
 func (c *conn) hold() (allowed context.Context, release func(), err error) {
+	outer := c.server.base
 	if c.inner != nil {
-		return c.guest.Hold(c.inner.ctx)
+		outer = c.inner.ctx
 	}
-	return c.guest.Hold(c.server.base)
+	allowed, cancel := context.WithCancel(outer)
+	leave, err := c.guest.Hold(cancel)
+	if err != nil {
+		cancel()
+		return nil, nil, err
+	}
+	return allowed, func() {
+		cancel()
+		leave()
+	}, nil
 }
 
 func (t *transaction) noteUncached() {

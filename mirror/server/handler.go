@@ -127,16 +127,18 @@ func (c *conn) finishResult(err error) error {
 }
 
 func (c *conn) runHandler(a *asker, known recalled) error {
-	allowed, release, err := c.hold()
+	k := newCall(c.server.base, a)
+	defer k.close()
+	release, err := c.guest.Hold(func() { k.abandon(nil) })
 	if err != nil {
 		return err
 	}
 	defer release()
+	if c.inner != nil {
+		fetch := c.inner.ctx
+		defer context.AfterFunc(fetch, func() { k.abandon(context.Cause(fetch)) })()
+	}
 	c.noteUncached() // the cache may never see this path
-	k := newCall(context.Background(), a)
-	unbind := context.AfterFunc(allowed, func() { k.cancel(context.Cause(allowed)) })
-	defer unbind()
-	defer k.close()
 	if known.result != nil && k.confirm(known) {
 		return c.sendKept(known.result, k.ready)
 	}
@@ -155,10 +157,8 @@ func (c *conn) runHandler(a *asker, known recalled) error {
 	if err != nil {
 		return c.chain.failed(k, err)
 	}
-	if result.Done != nil { // a client that leaves now ends only its own download
-		k.background = result.Done
-		unbind()
-		context.AfterFunc(allowed, result.Body.Close)
+	if result.Done != nil {
+		k.goesOn.Store(result)
 	}
 	if result.Verdict != nil {
 		return c.chain.takeVerdict(k, result)

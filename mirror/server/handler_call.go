@@ -31,7 +31,7 @@ type call struct {
 	uploadHandle *uploadHandle
 	began        time.Time
 
-	background <-chan struct{} // see [web.Result.Done]
+	goesOn atomic.Pointer[web.Result] // nil unless the handler has answered, and still works
 
 	mu      sync.Mutex // protects the fields below
 	trace   []read     // in the order in which they began
@@ -69,12 +69,20 @@ func (k *call) end() []read {
 	return k.trace
 }
 
+// abandon is called when nobody wants the answer any more. Work after the response goes on, and only its download ends.
+func (k *call) abandon(cause error) {
+	if result := k.goesOn.Load(); result != nil {
+		result.Body.Close()
+	} else {
+		k.cancel(cause)
+	}
+}
+
 func (k *call) close() {
 	k.end()
-	if k.background != nil {
-		k.server.linger(k.background, k.cancel)
-	} else {
-		k.cancel(nil)
+	k.abandon(nil)
+	if result := k.goesOn.Load(); result != nil {
+		k.server.linger(result.Done, k.cancel)
 	}
 	if k.body != nil {
 		k.body.Close()

@@ -20,25 +20,38 @@ func TestAKeptResultOrVerdictAllocatesNothing(t *testing.T) {
 		"passed on":            func(g guest) *web.Response { return g.get("/a") },
 		"joined":               joins,
 	} {
-		n := start(t, answers("a$", forAnHour), cacheable(run).on("api"))
-		c, request, answer := n.dial(), []byte(head("GET /a", asAnn)), make([]byte, 4096)
-		ask := func() {
-			for must(c.Write(request)); answer[must(c.Read(answer))-1] != '$'; {
-			}
-		}
-		for range 8 * traffic.SampleSize { // the forecast's sample takes ever fewer
-			ask()
-		}
-		// The count is that of the whole process, so it includes any background work that falls into
-		// a measurement. An allocation of the request shows in all of them.
-		allocs := testing.AllocsPerRun(1000, ask)
-		for range 4 {
-			allocs = min(allocs, testing.AllocsPerRun(1000, ask))
-		}
-		if allocs > 0 {
+		if allocs := allocationsBehind(t, cacheable(run), asAnn); allocs > 0 {
 			t.Errorf("%s: %v allocations", name, allocs)
 		}
 	}
+}
+
+func TestAHandlerThatPassesAHitOnAllocatesLittle(t *testing.T) {
+	testkit.WithoutRace(t)
+	const most = 44
+	if allocs := allocationsBehind(t, &script{run: guest.forward}, "Accept: */*"); allocs > most {
+		t.Errorf("%v allocations, want at most %d", allocs, most)
+	}
+}
+
+// allocationsBehind returns those of a request whose fetches are hits.
+func allocationsBehind(t *testing.T, handler *script, header string) float64 {
+	n := start(t, answers("a$", forAnHour), handler.on("api"))
+	c, request, answer := n.dial(), []byte(head("GET /a", header)), make([]byte, 4096)
+	ask := func() {
+		for must(c.Write(request)); answer[must(c.Read(answer))-1] != '$'; {
+		}
+	}
+	for range 8 * traffic.SampleSize { // the forecast's sample takes ever fewer
+		ask()
+	}
+	// The count is that of the whole process, so it includes any background work that falls into
+	// a measurement. An allocation of the request shows in all of them.
+	allocs := testing.AllocsPerRun(1000, ask)
+	for range 4 {
+		allocs = min(allocs, testing.AllocsPerRun(1000, ask))
+	}
+	return allocs
 }
 
 // BenchmarkHandler has the server's part of a request, without any guest.

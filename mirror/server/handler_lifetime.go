@@ -20,7 +20,12 @@ const maxVerdictAge = 5 * time.Minute
 type terms struct {
 	began    time.Time     // its call
 	lifetime time.Duration // 0: it has not read the clock
-	stale    map[int]bool  // of the inputs for which the handler has asked that, by their places
+	seen     []staleness   // of the inputs for which the handler has asked that
+}
+
+type staleness struct {
+	input int // its place
+	stale bool
 }
 
 // Stale implements [web.Staleness].
@@ -40,13 +45,9 @@ func (k *call) termsOf(made *web.Result, inputs []*input) terms {
 		t.lifetime = k.statedLifetime(made, inputs)
 	}
 	for i, in := range inputs {
-		if !in.askedStale.Load() {
-			continue
+		if in.askedStale.Load() {
+			t.seen = append(t.seen, staleness{i, in.isStale()})
 		}
-		if t.stale == nil {
-			t.stale = map[int]bool{}
-		}
-		t.stale[i] = in.isStale()
 	}
 	return t
 }
@@ -82,10 +83,5 @@ func (r *result) expired() bool {
 
 // holdFor reports whether the inputs are as stale or fresh as the handler has seen them.
 func (t *terms) holdFor(inputs []*input) bool {
-	for i, stale := range t.stale {
-		if inputs[i].isStale() != stale {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(t.seen, func(s staleness) bool { return inputs[s.input].isStale() != s.stale })
 }

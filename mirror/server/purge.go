@@ -135,7 +135,7 @@ func (p *purge) parse() (mirror.Purge, error) {
 }
 
 func (p *purge) invalidate(mode registry.Mode, selectors []registry.Selector) error {
-	_, release, err := p.guest.Hold(p.server.base)
+	release, err := p.guest.Hold(func() {}) // an invalidation goes on without its client
 	if err != nil {
 		return err
 	}

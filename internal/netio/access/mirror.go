@@ -71,9 +71,9 @@ type Guest interface {
 	Judge(name string) error
 	// Lookup asks the cache, and neither applies rules nor filters.
 	Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error)
-	// Hold takes a place among those who wait, until release is called. The context
-	// ends with ctx, when the client leaves, and when the token's rights change.
-	Hold(ctx context.Context) (allowed context.Context, release func(), err error)
+	// Hold takes a place among those who wait, until release is called. It calls end when the client
+	// leaves, and when the token's rights change. That may happen more than once, and just after release.
+	Hold(end func()) (release func(), err error)
 	// Invalidate returns when all nodes have applied an invalidation. Its error is
 	// logged, and matches [context.DeadlineExceeded] if some have not confirmed it in time.
 	Invalidate(mode registry.Mode, selectors []registry.Selector) error

@@ -2,7 +2,6 @@ package calls
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
 	"net/textproto"
 	"slices"
@@ -56,11 +55,15 @@ func IsHosts(name string) bool {
 
 // Lines returns a line for each value of each header.
 func Lines(header http.Header) string {
-	var lines strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(header)) {
+	names, lines := make([]string, 0, 32), make([]byte, 0, 1<<10) // both stay on the stack
+	for name := range header {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	for _, name := range names {
 		for _, value := range header[name] {
-			lines.WriteString(name + ": " + value + "\n")
+			lines = append(append(append(append(lines, name...), ": "...), value...), '\n')
 		}
 	}
-	return lines.String()
+	return string(lines)
 }

@@ -48,7 +48,7 @@ func (h *head) directCaching(key, value string) (known bool, err error) {
 	default:
 		return false, nil
 	}
-	if h.caching = &c; err != nil || value == "" && key != "stored" && key != "post" {
+	if h.caching = new(c); err != nil || value == "" && key != "stored" && key != "post" {
 		return true, invalid(":%s: %.100q is empty or malformed", key, value)
 	}
 	return true, nil
