@@ -73,7 +73,7 @@ func (ws *watches) applyEvent(w *watch, ev registry.Event, e registry.Evidence) 
 // follows that name. r has the times of the event.
 func (ws *watches) applyToName(w *watch, ev registry.Event, r reply, asOf registry.Position) bool {
 	u := w.up
-	name, ok := u.localName(ev.Name)
+	name, ok := u.reportedName(ev.Name)
 	if !ok || w.name != allNames && name != w.name {
 		return false
 	}

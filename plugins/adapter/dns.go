@@ -115,7 +115,7 @@ func (o *sender) allowName(name string) error {
 	var err error
 	switch {
 	case !o.manifest.DNS:
-		err = allowlist.Denial("the DNS is not among what its manifest wants: dns: true would")
+		err = allowlist.Denial("the DNS is not among what its manifest wants: dns: true would ask for it")
 	case o.network != nil:
 		err = o.network.AllowName(name)
 	}

@@ -43,4 +43,5 @@
 //	compare.go, deploy.go, recheck.go              tries a new version
 //	fixture*.go, trial*.go, script*.go             tests without a node
 //	record*.go, tape*.go, log.go                   records fixtures; plugin logs
+//	omissions.go, notices.go, answers.go           what is left out or of no use to clients; answers in the log
 package adapter

@@ -247,6 +247,7 @@ func (f *Fixture) Results(m *guest.Module, logger *slog.Logger) []guest.Result {
 		}
 		results = append(results, guest.Result{Case: c.Name, Answer: got, Failed: got.Error != "" && c.Error == "", Wrong: errors.Join(fault, wrong)})
 	}
+	results[0].Notices = t.gen.Stats.Notices()
 	return results
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tetratelabs/wazero/api"
+	"golang.org/x/time/rate"
 
 	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -29,7 +30,8 @@ type generation struct {
 	whole   *shared.Snapshot[state] // of the lists of a module that has a lookup, but no list
 	poller  poller
 
-	omissions omissions
+	omissions  omissions
+	answerRate *rate.Limiter // of the answers that the plugin's log shows
 
 	failures guest.FailureLog
 	before   uint64        // how many calls earlier generations have made; the adapter's mu protects it
@@ -55,13 +57,14 @@ type instance struct {
 	pages           *pages
 	gen             *generation
 	out             *sender
-	kept            *keep  // nil: the module may keep no values
-	call            *call  // the call under way; nil: none
-	tape            *tape  // of the call under way, or of the last one
-	requests        int    // those of the last lookup
-	shared          int    // how many of them got the response of another call
-	spent           int64  // the fuel that the last call used
-	answer          []byte // the record that the last lookup set
+	kept            *keep   // nil: the module may keep no values
+	call            *call   // the call under way; nil: none
+	tape            *tape   // of the call under way, or of the last one
+	answers         answers // of the last call
+	requests        int     // those of the last lookup
+	shared          int     // how many of them got the response of another call
+	spent           int64   // the fuel that the last call used
+	answer          []byte  // the record that the last lookup set
 	address         *lastAddress
 	worked          time.Time // when its last call began
 	touched, reused bool      // it has used a socket; one of an earlier call
@@ -73,7 +76,7 @@ func newGeneration(o *Options, m *guest.Module, out *sender, k *keep, logger *sl
 	if err := m.CheckKind(guest.KindAdapter); err != nil {
 		return nil, err
 	}
-	g = &generation{options: o, out: out, kept: k, whole: shared.NewSnapshot[state](noState)}
+	g = &generation{options: o, out: out, kept: k, whole: shared.NewSnapshot[state](noState), answerRate: rate.NewLimiter(2, 20)}
 	g.poller.gen, g.pages.parsers = g, make(chan struct{}, mostParsers)
 	run := guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.interpreted, Calls: hostCalls, Logger: logger, Stats: s, Secrets: out.known}
 	if g.Program, err = guest.NewProgram(m, run); err != nil {

@@ -263,7 +263,7 @@ func TestARegistryThatIsDown(t *testing.T) {
 	t.Parallel()
 	s := newEchoServer(t)
 	s.stop()
-	up := fails(t, openEcho(t, echoOptions(s.url()), plugins.HostOptions{}), "web", "guest", "UNAVAILABLE: GET "+s.url()+": dial tcp "+s.address+": ")
+	up := fails(t, openEcho(t, echoOptions(s.url()), plugins.HostOptions{}), "web", "guest", "UNAVAILABLE: GET "+s.url()+": connect: ")
 	if up.Timeout || up.Harmless {
 		t.Errorf("%+v", up)
 	}

@@ -30,7 +30,7 @@ func (s *Set) Stats(name string) *guest.Stats {
 // tell adds a request to the plugin's lines. An error counts instead of the outcome.
 func (i *instance) tell(kind, asked string, began time.Time, outcome string, err error) {
 	if err != nil {
-		outcome = err.Error()
+		outcome = besides(asked, err)
 	}
 	took := float64(time.Since(began).Microseconds()) / 1000
 	i.Program.Tell(registry.PluginLine{Kind: kind, Service: i.call.name, Text: asked, Outcome: outcome, TookMS: took})

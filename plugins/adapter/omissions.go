@@ -46,7 +46,9 @@ func (g *generation) changeOmissions(change func(*omitted.Set)) {
 		if *first == nil && why != nil {
 			g.Logger.Warn("plugins: records are left out", "registry", g.options.Name, "records", s.Len(), "first", outbound.Redact(why.Error()))
 		}
-		*first = why
+		if *first = why; why != nil {
+			g.Notice("", "left out: "+why.Error())
+		}
 	}
 	note(&g.omissions.nameless, false)
 	note(&g.omissions.repeated, true)
@@ -94,6 +96,9 @@ func (g *generation) admit(c *call, whole bool, known func() []string) error {
 		if whole || len(c.emits) > 0 && emits(c.emits).cover(known()) {
 			return allNameless(&left)
 		}
+	}
+	if c.commit != nil { // a poll was reviewed when its call ended
+		g.noticeEmits(c, whole, nil)
 	}
 	if whole {
 		emits(c.emits).addRepeated(&left)

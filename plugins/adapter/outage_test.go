@@ -275,7 +275,7 @@ func TestACodeSaysWhyARegistryWithoutHTTPHasFailed(t *testing.T) {
 		code   int
 		status int
 		cause  fault.Cause
-	}{{4, 401, fault.Credential}, {2, 503, fault.ServerError}, {9, 429, fault.Throttled}, {7, 0, fault.Unknown}} {
+	}{{4, 401, fault.Credential}, {2, 503, fault.ServerError}, {9, 429, fault.Throttled}, {7, 0, fault.Plugin}} {
 		_, err := a.Lookup(t.Context(), fmt.Sprint("x-code:", row.code), nil)
 		up, ok := errors.AsType[*registry.UpstreamError](err)
 		if !ok || up.Status != row.status || fault.CauseOf(err) != row.cause || strings.Contains(err.Error(), "HTTP") {
@@ -292,7 +292,7 @@ func TestADenialOfTheHostIsNoRefusedCredential(t *testing.T) {
 	o := builtin("npm", map[string]any{"url": "http://127.0.0.1:2"})
 	a := openEcho(t, o, plugins.HostOptions{})
 	_, err := a.Lookup(t.Context(), "web", nil)
-	if err == nil || !strings.Contains(err.Error(), "DENIED") || fault.CauseOf(err) != fault.Unknown || a.Status().State != registry.PluginFailing {
+	if err == nil || !strings.Contains(err.Error(), "DENIED") || fault.CauseOf(err) != fault.Plugin || a.Status().State != registry.PluginFailing {
 		t.Errorf("%v: %s, and the plugin is %s", err, classOf(err), a.Status().State)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -31,6 +32,8 @@ type exchange struct {
 	read   atomic.Int64 // how many bytes of the body were read, in a watch since the last commit
 	fd     int32        // the descriptor of the body; 0: none
 	cancel context.CancelFunc
+
+	excerpt excerpt // for the plugin's log
 }
 
 var methods = []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodOptions}
@@ -157,7 +160,35 @@ func within(ctx context.Context, timeout time.Duration) (context.Context, contex
 // origin, because paths and queries may contain secrets, which must not get
 // into logs.
 func (o *sender) failed(ctx context.Context, r *http.Request, err error) error {
-	return o.coded(ctx, fmt.Errorf("%s %s://%s: %w", r.Method, r.URL.Scheme, r.URL.Host, err))
+	return o.coded(ctx, failedAt(r.Method+" "+r.URL.Scheme+"://"+r.URL.Host, r.URL.Host, err))
+}
+
+// A placedError is an error of the network that names its place once.
+type placedError struct {
+	place string // the request or the socket
+	host  string // as place has it
+	why   string
+	err   error
+}
+
+func failedAt(place, host string, err error) error {
+	why := err.Error()
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Addr != nil && op.Addr.String() == host {
+		why = strings.Replace(why, op.Error(), op.Err.Error(), 1)
+	}
+	return &placedError{place, host, why, err}
+}
+
+func (e *placedError) Error() string { return e.place + ": " + e.why }
+
+func (e *placedError) Unwrap() error { return e.err }
+
+// besides returns the text of an error for a line that has these words already.
+func besides(words string, err error) string {
+	if e, ok := errors.AsType[*placedError](err); ok && strings.Contains(words, e.host) {
+		return strings.Replace(err.Error(), e.Error(), e.why, 1)
+	}
+	return err.Error()
 }
 
 // coded adds the code for the guest to an error of the network.
@@ -180,6 +211,7 @@ func (o *sender) coded(ctx context.Context, err error) error {
 func (e *exchange) receive(b []byte) (int, error) {
 	for most := max(leastReceived, e.room); ; {
 		n, err := e.answer.Body.Read(b)
+		e.excerpt.add(b[:n], e.answer.StatusCode)
 		var timeout interface{ Timeout() bool }
 		switch {
 		case e.read.Add(int64(n)) > most:

@@ -115,7 +115,7 @@ func (i *instance) secureSocket(stack []uint64) {
 	i.tell("socket", u.String(), began, "TLS begun", err)
 	if err != nil {
 		i.Descriptors.Close(int32(stack[0]))
-		stack[0] = i.call.code(i.call.noteBroken(i.out.coded(ctx, fmt.Errorf("%s: %w", u, err))))
+		stack[0] = i.call.code(i.call.noteBroken(i.out.coded(ctx, failedAt(u.String(), u.Host, err))))
 		return
 	}
 	stack[0] = guest.CodeOK

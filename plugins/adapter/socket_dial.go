@@ -24,10 +24,10 @@ func checkNetwork(m *guest.Manifest, n *allowlist.Network) error {
 		if m.Sockets[0] == allowlist.Unix {
 			entry = "unix:///PATH"
 		}
-		errs = append(errs, fmt.Errorf("its manifest asks for sockets, which the configuration does not grant: allow: [%q] would", entry))
+		errs = append(errs, fmt.Errorf("its manifest asks for sockets, which the configuration does not grant: allow: [%q] would grant them", entry))
 	}
 	if m.DNS && !n.GrantsNames() {
-		errs = append(errs, errors.New(`its manifest asks for dns, which the configuration does not grant: allow: ["dns:*.example.com"] would`))
+		errs = append(errs, errors.New(`its manifest asks for dns, which the configuration does not grant: allow: ["dns:*.example.com"] would grant it`))
 	}
 	return errors.Join(errs...)
 }
@@ -37,7 +37,7 @@ func (o *sender) allowSocket(u *url.URL) error {
 	var err error
 	switch {
 	case !slices.Contains(o.manifest.Sockets, u.Scheme):
-		err = allowlist.Denial(fmt.Sprintf("%s is not among what its manifest wants: sockets: [%s] would", u, u.Scheme))
+		err = allowlist.Denial(fmt.Sprintf("%s is not among what its manifest wants: sockets: [%s] would ask for it", u, u.Scheme))
 	case o.network != nil:
 		err = o.network.AllowSocket(u)
 	}
@@ -61,7 +61,7 @@ func (o *sender) connect(ctx context.Context, u *url.URL) (net.Conn, error) {
 		conn, err = o.secure(ctx, conn, u)
 	}
 	if err != nil {
-		return nil, o.coded(ctx, fmt.Errorf("%s: %w", u, err))
+		return nil, o.coded(ctx, failedAt(u.String(), u.Host+u.Path, err))
 	}
 	return conn, nil
 }

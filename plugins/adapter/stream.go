@@ -71,6 +71,7 @@ func (w *watch) follow(ctx context.Context) error {
 	i.Program.Stats.Calls.Add()
 	i.gen.called.Store(true)
 	code, err := i.do(i.watch, c)
+	i.reviewAnswers(c, code, err)
 	silent := errors.Is(context.Cause(calling), errSilent) || errors.Is(c.fault, errSilent)
 	switch {
 	case silent && c.blocked && !c.lists(w.cursor == nil):

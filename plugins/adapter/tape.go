@@ -69,7 +69,7 @@ func (i *instance) begin(c *call) {
 	if i.tape.began.IsZero() {
 		i.tape.began, i.tape.call = time.Now(), c.asCase()
 	}
-	i.tape.timed = c.polls
+	i.tape.timed, i.answers = c.polls, answers{}
 }
 
 // fits takes room for so many bytes. If there is none, the tape stops.
@@ -225,11 +225,12 @@ func (i *instance) receive(e *exchange, b []byte) (int, error) {
 	return n, err
 }
 
-// drain tapes the rest of a body, if that comes at once.
+// drain tapes the rest of a body, if that comes at once. That of an error has its reason.
 func (i *instance) drain(e *exchange) {
 	t := i.tape
 	k := t.open[e]
-	if !t.drains || k == nil || k.end != nil || e.fd != 0 && i.Descriptors.Get(e.fd) == nil || i.out.clock != nil {
+	wanted := t.drains || isFailure(e.answer.StatusCode)
+	if !wanted || k == nil || k.end != nil || e.fd != 0 && i.Descriptors.Get(e.fd) == nil || i.out.clock != nil {
 		return
 	}
 	defer time.AfterFunc(drainTime, e.cancel).Stop()

@@ -50,11 +50,13 @@ func (i *instance) newTransfer(function string, stack []uint64) (*transfer, erro
 	}
 	t := &transfer{head: string(i.Bytes(stack[0], stack[1])), body: append([]byte(nil), i.Bytes(stack[2], stack[3])...), began: time.Now(), alarms: c.Alarms}
 	if t.request, t.err = i.out.request(t.head, t.body); t.err != nil {
+		i.answers.last = nil
 		i.tellHTTP(t.head, t.began, nil, t.err)
 		i.tape.answered(i.tape.asked(t.head, t.body, nil, t.err), nil, t.err)
 		c.noteDenial(t.err)
 		return nil, t.err
 	}
+	i.noteAsked(t)
 	t.track = i.tape.asked(t.head, t.body, t.request, nil)
 	t.timeout, t.pace = time.Duration(uint32(stack[4]))*time.Millisecond, c.turn()
 	t.ctx, t.abort = context.WithCancel(c.ctx)
@@ -168,6 +170,7 @@ func (i *instance) drop(t *transfer) {
 		i.call.quota.Return(t.loaded.counted)
 	}
 	i.Descriptors.Close(t.fd)
+	i.noteAnswered(t)
 	t.close()
 }
 

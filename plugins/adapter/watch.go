@@ -55,6 +55,9 @@ func (a *Adapter) Watch(ctx context.Context, _ registry.Revision, names []string
 		if err != nil {
 			return a.failure(ctx, guest.ExportPoll, err)
 		}
+		if wait > a.options.Poll && wait < math.MaxInt32*time.Millisecond { // the longest wait stands for none of its own
+			g.Notice("", fmt.Sprintf("the node polls again after %s, which the registry's key poll sets, and not after wait_ms", a.options.Poll))
+		}
 		if retry.Sleep(ctx, min(max(wait, leastPoll), a.options.Poll)) != nil {
 			return a.failure(ctx, guest.ExportPoll, context.Cause(ctx))
 		}

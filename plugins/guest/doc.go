@@ -37,6 +37,7 @@
 //	memory*.go, cleanup.go, unused.go           the memory limit; garbage; idle instances
 //	stack.go, frames.go                         the stack in a guest's memory; the functions that a trap names
 //	failure*.go, words.go, tail.go, stats.go    failures, plugin logs, counters
+//	notices.go                                  what the node does not use of a plugin's output
 //	comparison*.go, refusal.go, last.go         refuses a new version, and falls back to the last one
 //	fixture.go, replay.go                       results of tests; failed calls as fixtures
 package guest

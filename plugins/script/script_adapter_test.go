@@ -29,6 +29,12 @@ func runAdapter(t testing.TB, code string, serve http.HandlerFunc) *adapter.Adap
 
 func openAdapter(t testing.TB, plugin string, config map[string]any, serve http.HandlerFunc) *adapter.Adapter {
 	t.Helper()
+	_, a := openInSet(t, plugin, config, serve)
+	return a
+}
+
+func openInSet(t testing.TB, plugin string, config map[string]any, serve http.HandlerFunc) (*adapter.Set, *adapter.Adapter) {
+	t.Helper()
 	testkit.WithoutRace(t) // it would slow the engine's compilation tenfold, and cannot see into a guest
 	server := httptest.NewServer(serve)
 	t.Cleanup(server.Close)
@@ -47,7 +53,7 @@ func openAdapter(t testing.TB, plugin string, config map[string]any, serve http.
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = a.Close() })
-	return a
+	return set, a
 }
 
 // echo answers /status/N with that status, /to/N with such a redirect, /header/NAME with that header, and else with the request.
@@ -177,8 +183,8 @@ func TestAScriptsFailureGetsItsCause(t *testing.T) {
 		{after(`get("/status/403")`, `RegistryError("denied")`), 403, fault.Credential, 0, true},
 		{after(`get("/status/401")`, `RegistryError("unavailable", "it is starting")`), 503, fault.ServerError, 7 * time.Second, false},
 		{`get("/status/401").then((r) => r.json()).then(() => text("/"))`, 401, fault.Credential, 7 * time.Second, false},
-		{`fetch("http://127.0.0.1:1/")`, 0, fault.Unknown, 0, false},
-		{after(`Promise.race([get("/silent"), new Promise((r) => setTimeout(r, 1))])`, `TypeError("a bug")`), 0, fault.Unknown, 0, false},
+		{`fetch("http://127.0.0.1:1/")`, 0, fault.Plugin, 0, false},
+		{after(`Promise.race([get("/silent"), new Promise((r) => setTimeout(r, 1))])`, `TypeError("a bug")`), 0, fault.Plugin, 0, false},
 	}
 	var expressions []string
 	for _, row := range rows {
@@ -220,7 +226,7 @@ export const poll = (cursor) => polls[cursor];`, echo)
 	}
 	var events []registry.Event
 	err := a.Watch(t.Context(), registry.Revision{}, nil, func(e registry.Event) { events = append(events, registry.Event{Kind: e.Kind, Name: e.Name}) })
-	wantError(t, err, `poll returned {"services":[],"cursor":"3"}`)
+	wantError(t, err, `poll returned {"services":[],"cursor":"…"}`)
 	want := []registry.Event{
 		{Kind: registry.EventUpsert, Name: "a"}, {Kind: registry.EventUpsert, Name: "b"}, {Kind: registry.EventSynced},
 		{Kind: registry.EventDelete, Name: "a"}, {Kind: registry.EventUpsert, Name: "c"}, {Kind: registry.EventAlive},

@@ -3,7 +3,8 @@ import "./web.js";
 import { RegistryCall, RegistryError } from "./fetch.js";
 import { Code, host } from "./host.js";
 import { begin } from "./loop.js";
-import { brief, exported, load, report } from "./script.js";
+import { noticeFields, noticeSuspects, outline, suspects } from "./mistakes.js";
+import { brief, load, missing, notice, report } from "./script.js";
 
 export { resume } from "./loop.js";
 
@@ -19,9 +20,9 @@ let script;
 
 export function start() {
   return load((exports) => {
-    if (exports.lookup !== undefined || typeof exports.poll !== "function") exported(exports, "lookup", "name");
+    if (typeof (exports.lookup ?? exports.poll) !== "function") throw missing(exports, "lookup(name) or poll(cursor)");
     script = exports;
-  });
+  }, ["lookup", "list", "poll", "deliberate"]);
 }
 
 export function offers() {
@@ -46,13 +47,19 @@ class AdapterCall extends RegistryCall {
     if (this.unsent?.length) throw new Error("it has returned before a request was sent: await fetch(…) expected, in for…of and not in forEach");
     this.checkStatuses(result);
     if (script.deliberate === true) host.output(Output.DELIBERATE, "");
-    return this.use(result);
+    const code = this.use(result);
+    noticeSuspects();
+    return code;
   }
 
   /** @param {unknown} error */
   fail(error) {
     const said = error instanceof RegistryError ? error : undefined, trouble = said ? said.trouble(this.trouble) : this.trouble;
-    report(error, trouble?.why);
+    const isOutage = trouble && trouble.code !== Code.DENIED && trouble.code !== Code.INVALID;
+    // The error of a fetch names its URL, with which the host's words begin too.
+    const [, origin, rest] = /^[A-Z]+ (\w+:\/\/[^/ ]+): (.*)/s.exec(trouble?.why ?? "") ?? [];
+    const why = origin && error instanceof Error && `${error.message}`.includes(origin) ? rest : trouble?.why;
+    report(error, (why ? `: ${why}` : "") + suspects(!isOutage && this.state !== "returned"));
     if (!trouble) return Code.INTERNAL;
     host.output(Output.STATUS, String(Math.min(trouble.status, 599))); // it need not be the call's last request, nor its own
     const ms = said?.retry_after_ms ?? millisecondsOf(trouble.retryAfter);
@@ -85,7 +92,7 @@ function millisecondsOf(retryAfter) {
  * @param {any} record
  */
 function encodeRecord(from, record) {
-  if (typeof record !== "object" || Array.isArray(record)) throw new TypeError(`${from} returned ${brief(record)}; a record such as {instances: […]} expected`);
+  if (typeof record !== "object" || Array.isArray(record)) throw new TypeError(`${from} returned ${outline(record)}; a record such as {instances: […]} expected`);
   if (record.instances?.[0] instanceof Promise) throw new TypeError(`${from} returned promises as instances; await Promise.all(…) expected`);
   return JSON.stringify(record);
 }
@@ -94,7 +101,9 @@ export function lookup() {
   return run(() => script.lookup(host.input(Input.NAME)), (record) => {
     if (record === null) return Code.NOT_FOUND;
     if (record === undefined) throw new TypeError("lookup returned nothing; a record expected, or null if the registry has no such name");
-    return host.output(Output.RECORD, encodeRecord("lookup", record));
+    const text = encodeRecord("lookup", record);
+    noticeFields([record]);
+    return host.output(Output.RECORD, text);
   });
 }
 
@@ -118,7 +127,7 @@ function encodeOrExplain(record) {
 
 export function list() {
   return run(() => script.list(), (names) => {
-    if (!Array.isArray(names)) throw new TypeError(`list returned ${brief(names)}; an array of names expected`);
+    if (!Array.isArray(names)) throw new TypeError(`list returned ${outline(names)}; an array of names expected`);
     // A line feed would split a name. With another control character, the host leaves the name out.
     return host.output(Output.NAMES, names.map((name) => nameOrEmpty(name).replaceAll("\n", "\x1a") + "\n").join(""));
   });
@@ -127,6 +136,8 @@ export function list() {
 export function poll() {
   return run(() => script.poll(host.input(Input.CURSOR) || undefined), (result) => {
     const { records = [], deleted = [], changed = [], complete, cursor, wait_ms = LONGEST_WAIT } = changesOf(result);
+    if (Array.isArray(records)) noticeFields(records);
+    if (Number.isNaN(Number(wait_ms))) notice(`wait_ms is ${brief(wait_ms)}, so the node does not wait; a number expected`);
     if (complete) host.emit(Op.AGAIN, "", "");
     for (const record of records) host.emit(Op.UPSERT, nameOrEmpty(record?.name), encodeOrExplain(record));
     for (const name of deleted) host.emit(Op.DELETE, nameOrEmpty(name), "");
@@ -145,7 +156,12 @@ function changesOf(result) {
   if (Array.isArray(result)) return { records: result, complete: true };
   const keys = ["records", "deleted", "changed", "complete", "cursor", "wait_ms"];
   if ((result?.cursor ?? "") === "" || Object.keys(result).some((key) => !keys.includes(key))) {
-    throw new TypeError(`poll returned ${brief(result)}; an array of all records, or {${keys.join(", ")}} with a cursor, expected`);
+    throw new TypeError(`poll returned ${outline(result)}; an array of all records, or {${keys.join(", ")}} with a cursor, expected`);
+  }
+  for (const key of ["records", "deleted", "changed"]) {
+    const value = result[key];
+    if (value !== undefined && !value?.[Symbol.iterator]) throw new TypeError(`poll returned ${outline(value)} as ${key}; an array expected`);
+    if (typeof value === "string") notice(`${key} is a string, whose letters the node takes for names; an array expected`);
   }
   return result;
 }

@@ -16,7 +16,7 @@ const hostsOwn = ["accept-encoding", "connection", "content-length", "keep-alive
 const troubles = {
   [Code.UNAVAILABLE]: "no connection",
   [Code.TIMEOUT]: "no answer in time",
-  [Code.DENIED]: "the configuration's allow does not grant it",
+  [Code.DENIED]: "the configuration does not grant it",
   [Code.INVALID]: "the request is not valid",
   [Code.TOO_LARGE]: "the request or its answer is too large",
 };

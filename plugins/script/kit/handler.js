@@ -102,7 +102,7 @@ export function start() {
     if (!app) throw new TypeError('export default { fetch(request) { … } } or addEventListener("fetch", …) expected');
     if (exports.default?.scheduled) warnOfSchedule();
     flags = exports.cacheable === true ? CACHEABLE : 0;
-  });
+  }, ["default", "cacheable"]);
 }
 
 export function handle() {

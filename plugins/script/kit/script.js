@@ -45,12 +45,16 @@ function throwUnhandled() {
 /**
  * Runs the script's top level, and has its exports checked. Returns the code of ec_init.
  * @param {(exports: Record<string, any>) => void} accept
+ * @param {string[]} [used] the exports that this kind of plugin can have
  */
-export function load(accept) {
+export function load(accept, used) {
   try {
     const [exports, done] = host.load(about.file, FRAMES_FILE);
     settle(done);
     accept(exports);
+    for (const name of Object.keys(exports)) {
+      if (used && !used.includes(name)) notice(`the node ignores the export ${name}; it uses ${used.join(", ")}`);
+    }
     return Code.OK;
   } catch (error) {
     report(error);
@@ -66,22 +70,31 @@ export function load(accept) {
  * @returns {(...args: any[]) => any}
  */
 export function exported(exports, name, parameters) {
-  if (typeof exports[name] !== "function") throw new TypeError(`export function ${name}(${parameters}) expected`);
+  if (typeof exports[name] !== "function") throw missing(exports, `${name}(${parameters})`);
   return exports[name];
 }
+
+/** @type {(exports: object, signature: string) => Error} */
+export const missing = (exports, signature) => new TypeError(`export function ${signature} expected; the script exports ${Object.keys(exports).join(", ") || "nothing"}`);
+
+/**
+ * Says what the node does not use of the script's output. The host keeps each notice once.
+ * @param {string} text
+ */
+export const notice = (text) => host.log(5, text);
 
 /**
  * Tells the host what was thrown, and where in the script.
  * @param {unknown} thrown
- * @param {string} [why] the host's words about a request that has failed before
+ * @param {string} [more] what else is known about its cause
  */
-export function report(thrown, why) {
+export function report(thrown, more = "") {
   host.rejections.length = 0; // they belong to the call that has failed
   if (!(thrown instanceof Error)) {
-    host.error(`${about.file}: it has thrown ${brief(thrown)}; only an Error tells its line`);
+    host.error(`${about.file}: it has thrown ${brief(thrown)}; only an Error tells its line${more}`);
     return;
   }
-  host.error(why ? `${describe(thrown)}: ${why}` : describe(thrown));
+  host.error(describe(thrown) + more);
 }
 
 const MOST_CALLERS = 8;
