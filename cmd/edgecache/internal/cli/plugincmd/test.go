@@ -101,6 +101,7 @@ func (t *pluginTest) run(w io.Writer, path string) (testRun, error) {
 
 func (t *pluginTest) runFixture(w io.Writer, m *guest.Module, f plugins.Test) (results []guest.Result, passed bool) {
 	results = f.Results(m, pluginLogger(t.std, t.verbose))
+	defer printNotices(w, results[0].Notices)
 	if errs := guest.Wrongs(results); len(errs) > 0 {
 		printErrors(w, "FAILED", f.Place(), errs...)
 		noteUnseen(w, m, f, true)
@@ -133,6 +134,16 @@ func printErrors(w io.Writer, label, what string, errs ...error) {
 		for line := range strings.Lines(err.Error()) {
 			fmt.Fprintf(w, "        %s\n", term.Clean(strings.TrimSuffix(line, "\n")))
 		}
+	}
+}
+
+// printNotices prints what the plugin's log in a node would say of its output.
+func printNotices(w io.Writer, notices []registry.PluginLine) {
+	for _, n := range notices {
+		if n.Service != "" {
+			n.Text += "  (" + n.Service + ")"
+		}
+		fmt.Fprintf(w, "note    %s\n", term.Clean(n.Text))
 	}
 }
 

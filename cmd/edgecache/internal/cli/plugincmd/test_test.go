@@ -25,3 +25,11 @@ func TestAFailureForALargeServiceIsAWarningUnlessTheSizeIsGiven(t *testing.T) {
 		}
 	}
 }
+
+func TestATestPrintsTheNoticesOfItsPlugin(t *testing.T) {
+	const portless = "config: {url: \"http://r\", lookup: \"{url}/{name}\"}\nexchanges: [{request: GET http://r/web, answer: '[{\"id\": \"a\", \"address\": \"10.0.0.1\"}]'}]\ncases: [{lookup: web, succeeds: true}]\n"
+	code, out, errs := plugin(t, "test", "builtin:json-over-http", "--large", "0", "--fixtures", testkit.Files(t, "f.yaml", portless))
+	if code != 0 || !strings.Contains(out, `note    instance "a": port is missing`) {
+		t.Errorf("%d %s%s", code, out, errs)
+	}
+}
