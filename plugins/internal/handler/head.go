@@ -46,13 +46,17 @@ func (r *request) readHead(stack []uint64) (h head, err error) {
 			return h, err
 		}
 	}
-	for _, line := range lines {
+	for i, line := range lines {
 		name, value, err := calls.Field(line)
 		if err != nil {
 			return h, invalid("%w", err)
 		}
 		if !calls.IsHosts(name) {
-			h.set(name, append(h.own[name], value))
+			values := h.own[name]
+			if values == nil {
+				values = lines[i : i : i+1] // the first value takes the place of its line
+			}
+			h.set(name, append(values, value))
 		} else if !isCopiedAlong(name) {
 			r.handler.Notice(r.path(), "the node ignores the header "+name+", which only it may set")
 		}
@@ -127,21 +131,21 @@ func (r *request) direct(h *head, line string) error {
 	return nil
 }
 
-// over returns the head's own headers on top of others, which it does not change.
+// over returns the head's own headers on top of others, which it does not change. It uses the own ones up.
 func (h *head) over(base http.Header) http.Header {
-	if h.own == nil && base != nil {
+	switch {
+	case h.own == nil && base == nil:
+		return http.Header{}
+	case h.own == nil:
 		return base
 	}
-	all := make(http.Header, len(base)+len(h.own))
 	for name, lines := range base {
-		all[name] = slices.Clip(lines)
-	}
-	for name, lines := range h.own {
-		if all[name] = lines; lines == nil {
-			delete(all, name)
+		if _, set := h.own[name]; !set {
+			h.own[name] = slices.Clip(lines)
 		}
 	}
-	return all
+	maps.DeleteFunc(h.own, func(_ string, lines []string) bool { return lines == nil })
+	return h.own
 }
 
 // fetchOf returns the fetch that a head describes.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/model/web"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/plugins/internal/handler"
 )
 
@@ -61,6 +62,22 @@ func TestHeadersAndBodiesPassTheGuest(t *testing.T) {
 	}
 	if _, stream, _ := result.Body.Take(); stream == nil {
 		t.Error("the body was read")
+	}
+}
+
+func TestTheHostAllocatesLittleForAResponseThatIsPassedOn(t *testing.T) {
+	testkit.WithoutRace(t)
+	s := openSite(t, "blocks", handler.Options{})
+	v := s.visit("sGET /x~:headers: 1|R200~:body: 2~etag: 1~server: a~content-type: b~cache-control: c")
+	allocs := testing.AllocsPerRun(200, func() {
+		if _, err := s.Handle(t.Context(), v); err != nil {
+			t.Fatal(err)
+		}
+		s.fetched = s.fetched[:0]
+	})
+	const most = 26 // with those of the site
+	if allocs > most {
+		t.Errorf("%v allocations, want at most %d", allocs, most)
 	}
 }
 
