@@ -186,7 +186,11 @@ func (i *Instance) overrun(err error) *Failure {
 	case errors.Is(err, errNoFuel):
 		return Fail("fuel", withWords(fmt.Errorf("out of fuel: %d used of %d; without limits of fuel in its manifest, time would bound it instead", i.Spent(), b.total), i.lastWords()))
 	case errors.Is(err, errTooSlow):
-		return Fail("deadline", withWords(fmt.Errorf("it has not ended after %s of work: look for an endless loop, or do less in one call", cmp.Or(b.work.Round(workShown), b.work)), i.lastWords()))
+		advice := "look for an endless loop, or do less in one call"
+		if Interprets() {
+			advice += "; it runs in the slow interpreter, because the compiler needs " + CompilerNeeds
+		}
+		return Fail("deadline", withWords(fmt.Errorf("it has not ended after %s of work: %s", cmp.Or(b.work.Round(workShown), b.work), advice), i.lastWords()))
 	case errors.Is(err, errOutOfTime):
 		return Fail("deadline", errors.Join(fmt.Errorf("its time is over: %w", context.Cause(b.ctx)), i.lastWords()))
 	}
