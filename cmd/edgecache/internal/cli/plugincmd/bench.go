@@ -34,6 +34,7 @@ func pluginBenchCommand(std streams) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer files.compiled.close()
 			m, fixtures, err := files.read(path)
 			if err != nil {
 				return err

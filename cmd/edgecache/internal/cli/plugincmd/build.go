@@ -17,7 +17,6 @@ import (
 	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/plugins/artifact"
 	"github.com/edgecache/edgecache/plugins/builtin"
-	"github.com/edgecache/edgecache/plugins/fuel"
 	"github.com/edgecache/edgecache/plugins/project"
 	"github.com/edgecache/edgecache/plugins/script"
 )
@@ -126,7 +125,7 @@ func buildPlugin(cmd *cobra.Command, std streams, b *pluginBuild) error {
 	return b.conclude(std, int(info.Size()))
 }
 
-// conclude fails if no node would load the module, which is mostly because of its size or that of its functions.
+// conclude fails if no node would load the module, because of its size or of what compiling it takes.
 func (b *pluginBuild) conclude(std streams, size int) error {
 	if size > artifact.MaxModule {
 		return fmt.Errorf("%s has %d bytes, and a node loads at most %d; leave out a large library", b.module, size, artifact.MaxModule)
@@ -136,9 +135,11 @@ func (b *pluginBuild) conclude(std streams, size int) error {
 		return err
 	}
 	if !script.Is(module) {
-		if _, err := fuel.Rewrite(module); err != nil {
+		cost, err := costOf(std, b.module, module)
+		if err != nil {
 			return fmt.Errorf("no node would load %s: %w", b.module, err)
 		}
+		fmt.Fprintln(std.out, "compiling it takes", cost)
 	}
 	_, err = fmt.Fprintf(std.out, "%s, %d bytes; next: edgecache plugin test %s\n", b.module, size, b.module)
 	return err

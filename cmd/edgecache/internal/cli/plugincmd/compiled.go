@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/compiler"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 
@@ -21,23 +22,42 @@ const (
 	mostCompiled = 512 << 20 // bytes; a large module in Go takes about 60 MB
 )
 
-// A compiledCode is the directory in which the commands of one user keep machine code.
+// A compiledCode is the directory in which the commands of one user keep machine code. They
+// compile as a node does, and so within the same limits.
 type compiledCode struct {
-	dir   string
+	dir   string // "": nothing is to be kept, or the user has no directory for caches
 	notes io.Writer
+
+	temporary *guest.Cache   // used if dir is not
+	cost      *compiler.Cost // nil: the last load has compiled nothing
+	failure   error          // of the compilation that had this cost
 }
 
-// userCode returns nil if nothing is to be kept, or the user has no directory for caches.
+// userCode returns the user's compiled code. Close it when its modules no longer run.
 func userCode(std streams) *compiledCode {
+	c := &compiledCode{notes: std.err}
+	c.temporary = c.cacheIn("")
 	dir := os.Getenv(cacheVariable)
 	if caches, err := os.UserCacheDir(); dir == "" && err == nil {
 		dir = caches
 	}
-	if dir == "" || dir == "off" {
-		return nil
+	if dir != "" && dir != "off" {
+		// The entries are in a directory of their own, because prune removes whatever is there.
+		c.dir = filepath.Join(dir, "edgecache", "compiled")
 	}
-	// The entries are in a directory of their own, because prune removes whatever is there.
-	return &compiledCode{filepath.Join(dir, "edgecache", "compiled"), std.err}
+	return c
+}
+
+// close removes the code that is not kept. More may be loaded afterwards.
+func (c *compiledCode) close() { c.temporary.Close() }
+
+func (c *compiledCode) cacheIn(dir string) *guest.Cache {
+	compile := func(module []byte, cacheDir string, pages uint32) error {
+		cost, err := compiler.Measure(module, cacheDir, pages)
+		c.cost, c.failure = &cost, err
+		return err
+	}
+	return guest.NewCache(dir, compile, guest.Options{}, slog.New(slog.DiscardHandler))
 }
 
 // through loads a module with the user's compiled code, or else without any.
@@ -46,7 +66,10 @@ func (p *pluginFiles) through(load func(*guest.Cache) (*guest.Module, error)) (*
 	if c == nil {
 		return load(&guest.Cache{})
 	}
-	m, unusable := load(guest.NewCache(c.dir, guest.Compile, guest.Options{}, slog.New(slog.DiscardHandler)))
+	if c.cost = nil; c.dir == "" {
+		return load(c.temporary)
+	}
+	m, unusable := load(c.cacheIn(c.dir))
 	if unusable == nil {
 		now, entry := time.Now(), m.Key()
 		if m.IsScript() { // its entry is that of the engine
@@ -56,11 +79,28 @@ func (p *pluginFiles) through(load func(*guest.Cache) (*guest.Module, error)) (*
 		c.prune(mostCompiled)
 		return m, nil
 	}
-	m, err := load(&guest.Cache{})
+	if c.cost != nil { // the directory is not to blame, and a second compilation could take as long
+		return nil, unusable
+	}
+	m, err := load(c.temporary)
 	if err == nil {
 		fmt.Fprintf(c.notes, "warning: compiled code is not cached: %v\n", unusable)
 	}
 	return m, err
+}
+
+// costOf compiles the module at a path as a node would, and returns what that takes.
+func costOf(std streams, path string, module []byte) (compiler.Cost, error) {
+	files := pluginFiles{compiled: userCode(std)}
+	defer files.compiled.close()
+	// This keeps the code for the next command, which reports what else is wrong. It compiles
+	// nothing if the code is there already, or if the plugin has no manifest yet.
+	_, _ = files.load(path)
+	if c := files.compiled; c.cost != nil {
+		return *c.cost, c.failure
+	}
+	const allPages = 1 << 16
+	return compiler.Measure(module, "", allPages)
 }
 
 // prune removes the entries that were used longest ago, until the rest has at most this many

@@ -1,10 +1,10 @@
 package plugincmd
 
 import (
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -65,16 +65,21 @@ func TestACommandLeavesTheCodeThatAnotherHasJustKept(t *testing.T) {
 func TestAPluginIsTestedWithoutADirectoryForCode(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", "")
 	t.Setenv("HOME", "")
+	temp := t.TempDir()
 	for dir, warns := range map[string]bool{"": false, testkit.Files(t, "a-file", ""): true} {
 		t.Setenv(cacheVariable, dir)
+		t.Setenv("TMPDIR", temp)
 		if code, out, errs := plugin(t, "test", zoneModule); code != 0 || strings.Contains(errs, "warning: compiled code is not cached: ") != warns {
 			t.Errorf("%q: %d %s%s", dir, code, out, errs)
 		}
 	}
+	if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
+		t.Errorf("%v, left: %v", err, left)
+	}
 }
 
 func TestTheCodeThatWasUsedLongestAgoIsPruned(t *testing.T) {
-	c := compiledCode{t.TempDir(), io.Discard}
+	c := compiledCode{dir: t.TempDir()}
 	for name, age := range map[string]time.Duration{"a": 20 * time.Minute, "b": 30 * time.Minute, "c": 35 * time.Minute, "new-busy": 40 * time.Minute, "new-left": 2 * time.Hour} {
 		entry, used := filepath.Join(c.dir, name), time.Now().Add(-age)
 		save(t, filepath.Join(entry, "code"), "10 bytes..")
@@ -90,5 +95,22 @@ func TestTheCodeThatWasUsedLongestAgoIsPruned(t *testing.T) {
 	}
 	if want := []string{"a", "b", "new-busy"}; !slices.Equal(left, want) {
 		t.Errorf("%q are left, want %q", left, want)
+	}
+}
+
+func TestABuildSaysWhatCompilingTakesAndKeepsTheCode(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv(cacheVariable, dir)
+	for range 2 { // the second time, the code is there already
+		var out strings.Builder
+		err := (&pluginBuild{module: zoneModule}).conclude(streams{&out, &out}, 1)
+		if says := regexp.MustCompile(`^compiling it takes [0-9.]+ s of CPU time and [1-9][0-9]* MiB`); err != nil || !says.MatchString(out.String()) || len(codeFiles(t, dir)) != 1 {
+			t.Errorf("%v: %s; the code is in %v", err, &out, codeFiles(t, dir))
+		}
+	}
+	const returnsNothing = "\x00asm\x01\x00\x00\x00" + "\x01\x05\x01\x60\x00\x01\x7f" + "\x03\x02\x01\x00" + "\x0a\x04\x01\x02\x00\x0b"
+	err := (&pluginBuild{module: testkit.Files(t, "x.wasm", returnsNothing)}).conclude(streams{}, 1)
+	if err == nil || !strings.Contains(err.Error(), "no node would load") {
+		t.Errorf("a module that the compiler refuses: %v", err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/compiler"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
@@ -18,6 +19,7 @@ const (
 )
 
 func TestMain(m *testing.M) {
+	compiler.ExitIfChild()
 	testkit.KeepNoCompiledPlugins()
 	goleak.VerifyTestMain(m)
 }

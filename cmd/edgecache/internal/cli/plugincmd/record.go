@@ -103,6 +103,7 @@ func (r *recorder) record(cmd *cobra.Command, std streams, path string, cases []
 	if err != nil {
 		return err
 	}
+	defer r.files.compiled.close()
 	m, err := r.files.load(path)
 	if err != nil {
 		return err

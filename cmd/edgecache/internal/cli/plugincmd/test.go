@@ -78,6 +78,7 @@ type fixtureRun struct {
 
 // run tests the plugin at a path. If fixtures fail, it returns their results with the error.
 func (t *pluginTest) run(w io.Writer, path string) (testRun, error) {
+	defer t.files.compiled.close()
 	m, tests, err := t.files.read(path)
 	if err != nil {
 		return testRun{}, err
