@@ -69,7 +69,7 @@
 //	filter.go, chain*.go, options.go                 a filter, all filters in order, settings
 //	version.go, generation.go                        a module with one configuration
 //	question.go, verdict.go, weights.go, rewrite.go  asks the guest; its verdict, weights and rewritten documents
-//	attrs.go, key.go, memo.go                        a request's attributes; the cache key and cache of verdicts
+//	attrs.go, key.go, memo.go, recent.go             a request's attributes; the key, cache and admission of verdicts
 //	abi.go, frame.go, room.go                        the frame of a call, and its size limits
 //	instance.go, pool.go, queue.go, unused.go        module instances, and the wait for one
 //	failure.go, blame.go, garbage.go, breaker*.go    on_failure; whose fault a failure is; circuit breakers

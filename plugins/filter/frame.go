@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"unsafe"
 
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -23,13 +24,13 @@ type entryFrame struct {
 	name     uint32 // the offset of the record's name
 	nameSize uint32
 	values   [][2]uint32 // offset and length of the values that needs.record names
-	memo     memo
+	memo     memo[decision]
+	growth   registry.Growth // by memo and moved
 	past     past
 	err      error // why the record has no frame
 
 	offsets []uint32              // for a record that needs a room, where part contains offsets; see room.go
 	moved   atomic.Pointer[moved] // for such a record, part with the offsets for the last room
-	growth  registry.Growth       // by moved
 }
 
 // A zoneAt tells where a frame has the name of a zone. If the client is in the
@@ -93,6 +94,16 @@ func newFrame(rec *registry.Record, needs *guest.Needs, rooms bool) *entryFrame 
 		e.err, e.part = fmt.Errorf("%s takes %d bytes in a filter's frame, at most %d fit%s", rec.Key, size, most, unlessRooms(rooms)), nil
 	}
 	return e
+}
+
+// keep keeps a copy of a decision.
+func (e *entryFrame) keep(k key, d decision) {
+	d.picks, d.weights = append([]int32(nil), d.picks...), append([]registry.Weighting(nil), d.weights...)
+	size := 4*cap(d.picks) + int(unsafe.Sizeof(registry.Weighting{}))*cap(d.weights)
+	if d.deny != nil {
+		size += registry.SizeOf(d.deny)
+	}
+	e.growth.Add(e.memo.put(k, d, size))
 }
 
 // zoneAt returns where a zone lies, nil if no instance is in it.

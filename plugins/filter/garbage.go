@@ -30,7 +30,8 @@ func garbageMayCause(f *guest.Failure) bool {
 }
 
 // littered reports whether calls before the last one may have left garbage: the guest
-// has a collector, or its memory has grown.
+// has a collector, or its memory has grown. For a script, that includes the lists of
+// instances which its engine keeps.
 func (i *instance) littered() bool {
-	return i.Calls > 1 && (i.size > i.began || i.gen.Exports(guest.ExportIdle))
+	return i.Calls > 1 && (i.size > i.began || i.gen.Exports(guest.ExportIdle) || i.gen.Module.IsScript())
 }

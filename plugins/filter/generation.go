@@ -53,6 +53,8 @@ type generation struct {
 	began   time.Time
 	starts  atomic.Int64 // how many ns the last instance took to start
 	renewed atomic.Int64 // when an instance was last replaced because of its memory, in ns after began
+
+	recent recent // last, so that the garbage collector need not read it
 }
 
 // newGeneration compiles a module and starts its first instances.

@@ -28,7 +28,6 @@ type instance struct {
 	room    room             // for records that do not fit into the arena
 	picks   []int32
 	weights weights
-	recent  recent
 	dying   bool // calls get the greatest amount of fuel, see lastWords
 
 	asker registry.Attrs // of the request that it works for; nil: none

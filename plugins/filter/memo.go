@@ -1,70 +1,123 @@
 package filter
 
 import (
-	"slices"
+	"iter"
+	"math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"unsafe"
-
-	"github.com/edgecache/edgecache/registry"
 )
 
-// A memo keeps some verdicts about a record. The guest has said that these
-// depend only on the record and the attributes.
-type memo struct {
-	ways   [memoWays]atomic.Pointer[memoized]
-	next   atomic.Uint32
-	growth registry.Growth
+// A memo has room for memoResults of its largest results, but for no fewer bytes than
+// memoLeast and no more than memoMost. So it stays in proportion to its record.
+const (
+	memoResults = 128
+	memoLeast   = 256 << 10
+	memoMost    = 8 << 20
+
+	// A full memo takes one in memoTurnover new results, and drops others at random. If it dropped
+	// the oldest for each, requests that come in turn would all miss as soon as one is too many.
+	memoTurnover = 8
+)
+
+// A memo keeps results about a record, of which the guest has said that they depend
+// only on the record and the key. It is a hash table whose readers take no lock.
+type memo[V any] struct {
+	buckets atomic.Pointer[[]atomic.Pointer[memoized[V]]] // their number is a power of two; nil: it is empty
+	full    atomic.Bool
+
+	mu                    sync.Mutex // protects the fields below, and changes of the buckets
+	count, bytes, largest int32
 }
 
-const memoWays = 4
-
-type memoized struct {
-	key      key
-	decision decision
+// A memoized never changes once it is in a bucket.
+type memoized[V any] struct {
+	key    key
+	next   *memoized[V]
+	size   int32
+	result V
 }
 
-func (m *memo) get(k key) *decision {
-	if m.next.Load() == 0 {
-		return nil
-	}
-	for i := range m.ways {
-		if e := m.ways[i].Load(); e != nil && e.key == k {
-			return &e.decision
+// get returns the result of a key, or nil. The caller must not change it.
+func (m *memo[V]) get(k key) *V {
+	if buckets := m.buckets.Load(); buckets != nil {
+		for e := bucketOf(*buckets, k).Load(); e != nil; e = e.next {
+			if e.key == k {
+				return &e.result
+			}
 		}
 	}
 	return nil
 }
 
-func (m *memo) put(k key, d decision) {
-	d.picks, d.weights = slices.Clone(d.picks), append([]registry.Weighting(nil), d.weights...)
-	next := &memoized{k, d}
-	old := m.ways[m.next.Add(1)%memoWays].Swap(next)
-	m.growth.Add(next.size() - old.size())
-}
+func bucketOf[B any](buckets []B, k key) *B { return &buckets[k[0]&uint64(len(buckets)-1)] }
 
-func (m *memoized) size() int {
-	if m == nil {
+func (m *memo[V]) isEmpty() bool { return m.buckets.Load() == nil }
+
+// takes reports whether the caller should put a new result.
+func (m *memo[V]) takes() bool { return !m.full.Load() || rand.N(memoTurnover) == 0 }
+
+// put keeps a result that refers to so many bytes, and returns by how many the memo
+// has grown. That may be negative.
+func (m *memo[V]) put(k key, result V, bytes int) (grown int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.get(k) != nil {
 		return 0
 	}
-	size := int(unsafe.Sizeof(*m)) + 4*cap(m.decision.picks) + int(unsafe.Sizeof(registry.Weighting{}))*cap(m.decision.weights)
-	if m.decision.deny != nil {
-		size += registry.SizeOf(m.decision.deny)
+	const overhead = 32 // of the allocator, and for up to two buckets
+	e := &memoized[V]{key: k, result: result}
+	e.size = int32(bytes + int(unsafe.Sizeof(*e)) + overhead)
+	m.largest = max(m.largest, e.size)
+	before, limit := m.bytes, min(max(memoResults*int(m.largest), memoLeast), memoMost)
+	for m.count > 0 && int(m.bytes+e.size) > limit {
+		m.evictLocked()
 	}
-	return size
+	e.link(m.bucketsLocked())
+	m.count, m.bytes = m.count+1, m.bytes+e.size
+	return int(m.bytes - before)
 }
 
-// recent has the last requests about which an instance was asked, each as a
-// number. A verdict is kept only when its request comes again, because many
-// never do.
-type recent [64]uint64
+func (e *memoized[V]) link(buckets []atomic.Pointer[memoized[V]]) {
+	b := bucketOf(buckets, e.key)
+	e.next = b.Load()
+	b.Store(e)
+}
 
-// again reports whether the request is one of them, and adds it.
-func (r *recent) again(k key, e *entryFrame) bool {
-	n := k[0] + e.version
-	at := &r[k[1]%uint64(len(r))]
-	if *at == n {
-		return true
+// evictLocked drops the first result of a random bucket, if that has any.
+func (m *memo[V]) evictLocked() {
+	buckets := *m.buckets.Load()
+	b := &buckets[rand.N(len(buckets))]
+	if e := b.Load(); e != nil {
+		b.Store(e.next)
+		m.count, m.bytes = m.count-1, m.bytes-e.size
+		m.full.Store(true)
 	}
-	*at = n
-	return false
+}
+
+// bucketsLocked returns the buckets, which it doubles if they are too few for another result.
+func (m *memo[V]) bucketsLocked() []atomic.Pointer[memoized[V]] {
+	if old := m.buckets.Load(); old != nil && int(m.count) < len(*old) {
+		return *old
+	}
+	buckets := make([]atomic.Pointer[memoized[V]], max(2*m.count, 1))
+	for e := range m.all() {
+		moved := *e // readers may still follow the old links
+		moved.link(buckets)
+	}
+	m.buckets.Store(&buckets)
+	return buckets
+}
+
+func (m *memo[V]) all() iter.Seq[*memoized[V]] {
+	return func(yield func(*memoized[V]) bool) {
+		buckets := m.buckets.Load()
+		for at := 0; buckets != nil && at < len(*buckets); at++ {
+			for e := (*buckets)[at].Load(); e != nil; e = e.next {
+				if !yield(e) {
+					return
+				}
+			}
+		}
+	}
 }

@@ -116,8 +116,8 @@ func (g *generation) answer(i *instance, q *question) error {
 	if err := i.decide(&d, verdict, n, picks); err != nil {
 		return g.reject(i, err)
 	}
-	if q.cacheable && i.recent.again(q.key, q.entry) {
-		q.entry.memo.put(q.key, d)
+	if q.cacheable && q.entry.memo.takes() && g.recent.again(q.key, q.entry) {
+		q.entry.keep(q.key, d)
 	}
 	g.noteAnswer(q)
 	err = d.apply(q.rec, q.sel, g.least)

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"sync/atomic"
 	"unsafe"
 
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -14,18 +13,14 @@ import (
 
 // A documents keeps with a record what a filter has made of its documents.
 type documents struct {
-	entry  *entryFrame                 // the record without its instances
-	kept   []atomic.Pointer[rewritten] // documentWays for each document, the record's own first
-	growth registry.Growth             // by kept
+	entry  *entryFrame       // the record without its instances
+	memos  []memo[rewritten] // one for each document, the record's own first
+	growth registry.Growth   // by memos
 }
-
-const documentWays = 4
 
 // A rewritten is a result that the guest has called cacheable.
 type rewritten struct {
-	key      key    // of the request
 	from, to []byte // the same slice if the document stays as it is
-	size     int    // bytes charged; those that results share count for each
 }
 
 // Rewrite implements [registry.Rewriter]. Its error is a [*guest.Failure].
@@ -51,20 +46,24 @@ func (g *generation) rewrite(attrs registry.Attrs, rec *registry.Record, version
 	}
 	d := g.documentsOf(rec)
 	key := g.keyOf(attrs, &registry.Selection{All: true})
-	kept := d.kept[(version+1)*documentWays:][:documentWays]
-	for way := range kept {
-		if r := kept[way].Load(); r != nil && r.key == key && same(r.from, doc) {
-			g.Stats.Memoized.Add()
-			return r.to, nil
-		}
+	// An earlier filter may have made the document. A result refers to it, so no other gets its address.
+	m, ofDoc := &d.memos[version+1], key.mix(uint64(uintptr(unsafe.Pointer(unsafe.SliceData(doc))))).mix(uint64(len(doc)))
+	if r := m.get(ofDoc); r != nil && same(r.from, doc) {
+		g.Stats.Memoized.Add()
+		return r.to, nil
 	}
 	own := rec.Document
 	if version != registry.OwnDocument {
 		own = rec.Versions[version].Document
 	}
+	keep := func(next []byte) []byte {
+		if m.isEmpty() || m.takes() && g.recent.again(ofDoc, d.entry) {
+			return d.keep(m, ofDoc, rewritten{doc, next}, own)
+		}
+		return next
+	}
 	if isSigned(doc) {
-		d.keep(kept, &rewritten{key: key, from: doc, to: doc}, own)
-		return doc, nil
+		return keep(doc), nil
 	}
 	q := question{entry: d.entry, key: key, attrs: attrs, rec: rec, sel: &registry.Selection{All: true}, doc: doc}
 	if doc == nil {
@@ -79,7 +78,7 @@ func (g *generation) rewrite(attrs registry.Attrs, rec *registry.Record, version
 		return nil, err
 	}
 	if q.cacheable {
-		return d.keep(kept, &rewritten{key: key, from: doc, to: q.next}, own), nil
+		return keep(q.next), nil
 	}
 	return q.next, nil
 }
@@ -89,7 +88,7 @@ func (g *generation) documentsOf(rec *registry.Record) *documents {
 	if d := rec.Derived(g.rewrites); d != nil {
 		return d.(*documents)
 	}
-	d := &documents{entry: g.bareFrame(rec), kept: make([]atomic.Pointer[rewritten], documentWays*(1+len(rec.Versions)))}
+	d := &documents{entry: g.bareFrame(rec), memos: make([]memo[rewritten], 1+len(rec.Versions))}
 	return rec.Derive(g.rewrites, d).(*documents)
 }
 
@@ -102,29 +101,22 @@ func (g *generation) bareFrame(rec *registry.Record) *entryFrame {
 func same(a, b []byte) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 
 // keep keeps a result, and returns its document. Requests whose documents are
-// equal share the bytes. own is the document as the record has it.
-func (d *documents) keep(kept []atomic.Pointer[rewritten], r *rewritten, own []byte) []byte {
-	at := r.key[1] % documentWays
-	for way := range kept {
-		switch other := kept[way].Load(); {
-		case other == nil:
-			at = uint64(way)
-		case bytes.Equal(other.to, r.to):
-			r.to = other.to
+// equal share the bytes, which count for each. own is the document as the record has it.
+func (d *documents) keep(m *memo[rewritten], k key, r rewritten, own []byte) []byte {
+	for other := range m.all() {
+		if bytes.Equal(other.result.to, r.to) {
+			r.to = other.result.to
+			break
 		}
 	}
-	r.size = int(unsafe.Sizeof(*r))
+	size := 0
 	if !same(r.from, own) { // an earlier filter has made it
-		r.size += cap(r.from)
+		size += cap(r.from)
 	}
 	if !same(r.to, r.from) {
-		r.size += cap(r.to)
+		size += cap(r.to)
 	}
-	grown := r.size
-	if old := kept[at].Swap(r); old != nil {
-		grown -= old.size
-	}
-	d.growth.Add(grown)
+	d.growth.Add(m.put(k, r, size))
 	return r.to
 }
 

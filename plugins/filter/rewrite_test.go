@@ -41,7 +41,8 @@ func documented(doc string, instances int) *registry.Record {
 }
 
 func TestADocumentIsRewritten(t *testing.T) {
-	f, rec := rewriting(t), documented(`{"a":"b"}`, 0)
+	f := rewriting(t)
+	var rec *registry.Record
 	for name, test := range map[string]struct {
 		from *request
 		want string
@@ -54,6 +55,7 @@ func TestADocumentIsRewritten(t *testing.T) {
 		"left out":        {edits(4|cacheable|1<<32, 1, 8, 0, 0), `{}`},
 		"everything anew": {edits(4|cacheable|1<<32, 0, 9, 65536+16, 2, '7'|'1'<<8), `71`},
 	} {
+		rec = documented(`{"a":"b"}`, 0)
 		calls := f.Status().Calls
 		var first []byte
 		for round := range 3 {
@@ -90,8 +92,30 @@ func TestARewrittenDocumentIsCharged(t *testing.T) {
 	if _, err := f.Rewrite(edits(cacheable), rec, registry.OwnDocument, rec.Document); err != nil || b.Bytes() > size/8 {
 		t.Errorf("%d bytes for a document that stays as it is, %v", b.Bytes(), err)
 	}
-	if _, err := f.Rewrite(edits(4|cacheable|1<<32, 6, 7, 0, 0), rec, registry.OwnDocument, rec.Document); err != nil || b.Bytes() < size {
-		t.Errorf("%d bytes for a changed document of %d, %v", b.Bytes(), size, err)
+	for round := range 2 {
+		if _, err := f.Rewrite(edits(4|cacheable|1<<32, 6, 7, 0, 0), rec, registry.OwnDocument, rec.Document); err != nil || (b.Bytes() >= size) != (round == 1) {
+			t.Errorf("%d bytes after %d requests for a changed document of %d, %v", b.Bytes(), round+1, size, err)
+		}
+	}
+}
+
+func TestADocumentIsKeptForEachOfManyRequests(t *testing.T) {
+	f, rec := rewriting(t), documented(`{"a":"b"}`, 0)
+	other := []byte(`{"c":"d"}`) // as if an earlier filter had made it
+	var calls uint64
+	for range 6 {
+		calls = f.Status().Calls
+		for letter := range uint32(26) {
+			for _, from := range [][]byte{rec.Document, other} {
+				doc, err := f.Rewrite(edits(4|cacheable|1<<32, 6, 7, 65536+16, 1, 'A'+letter), rec, registry.OwnDocument, from)
+				if want := fmt.Sprintf(`%s%c"}`, from[:6], 'A'+letter); err != nil || string(doc) != want {
+					t.Fatalf("%s, %v, want %s", doc, err, want)
+				}
+			}
+		}
+	}
+	if calls = f.Status().Calls - calls; calls != 0 {
+		t.Errorf("the last round made %d calls, want none", calls)
 	}
 }
 

@@ -94,7 +94,7 @@ func TestAKeptVerdictHasItsWeights(t *testing.T) {
 			}
 		}
 	}
-	for range 3 { // in a row, since two requests may displace each other among the recent ones
+	for range 2 {
 		weighted(f, setting(mayBeKept, 0, 7, 0), rec)
 	}
 	before := f.Status().Memoized
