@@ -107,6 +107,9 @@ func newScriptFile(m *Module, text, engine []byte) *scriptFile {
 		names := slices.AppendSeq(slices.Sorted(maps.Keys(web.CloudflareFields)), maps.Values(web.CloudflareFields))
 		about["cf"] = map[string]any{"fields": web.CloudflareFields, "shown": script.OnlyShown(text, slices.DeleteFunc(names, func(name string) bool { return name == "" }))}
 	}
+	if limits := m.Manifest.Limits; limits.Fuel == 0 { // a collection reads all lists, which would cost some call more fuel
+		about["listMemory"] = limits.MemoryPages << 16
+	}
 	return &scriptFile{
 		file: file, text: module, worker: worker, about: about, engine: fmt.Sprintf("%x", sha256.Sum256(engine)),
 		sourceMap: sync.OnceValue(func() *script.SourceMap { return script.ReadSourceMap(file, text) }),

@@ -147,6 +147,10 @@ func TestWhatAFilterReturnsIsTheAnswer(t *testing.T) {
 		{"Promise.resolve().then(() => [all[1]])", "[1]"},
 		{"all.map((one) => ({...one, score: -one.weight})).sort((a, b) => a.score - b.score)", "[2 0 1]"},
 		{"JSON.parse(JSON.stringify(all)).slice(0, 2)", "[0 1]"},
+		{"Object.freeze([all[2], all[0]])", "[2 0]"},
+		{"new Proxy([all[0], all[2]], {})", "[0 2]"},
+		{"Object.assign([all[0]], {length: 2})", "filter returned undefined at index 1"},
+		{"[all[1], {}]", "filter returned {} at index 1"},
 		{"undefined", "filter returned undefined; the instances to keep"},
 		{"all[0]", `filter returned {"id":"a"`},
 		{"[all[0], all[0]]", "at index 1; each of the given instances is expected at most once"},
@@ -324,17 +328,24 @@ func TestConsoleWritesToTheLog(t *testing.T) {
 	}
 }
 
-// Two services take turns, so each call makes its objects anew.
+// One service, or so many in turn that the engine keeps the objects of only about a tenth.
 func BenchmarkFilter(b *testing.B) {
 	const canary = `export const filter = (all, request) => all.filter((one) => (one.metadata.canary === "true") === (request.headers["x-canary"] === "yes"));`
 	for _, n := range []int{20, 5000} {
-		for services := 1; services <= 2; services++ {
+		for _, services := range []int{1, 150_000 / n} {
 			b.Run(fmt.Sprintf("instances=%d/services=%d", n, services), func(b *testing.B) {
-				trial, records := runFilter(b, "needs: {headers: [x-canary]}", canary), []*registry.Record{large(b, n), large(b, n)}
-				for i := 0; b.Loop(); i++ {
+				trial, records := runFilter(b, "needs: {headers: [x-canary]}", canary), []*registry.Record{large(b, n)}
+				ask := func(i int) {
 					if _, err := trial.Call(records[i%services], &filter.Case{}); err != nil {
 						b.Fatal(err)
 					}
+				}
+				for i := 1; i < services; i++ {
+					records = append(records, records[0].WithIndex(1))
+					ask(i)
+				}
+				for i := 0; b.Loop(); i++ {
+					ask(i)
 				}
 			})
 		}

@@ -28,6 +28,16 @@ JSValue js_job_owners(JSContext *js);
 JSValue js_callers(JSContext *js, JSAtom file); /* lists the two innermost calls in a file, each as a function and an offset */
 int js_line_of(JSContext *js, JSValueConst function, uint32_t offset, int *column);
 JSValue js_watch(JSContext *js, JSValueConst value, JSValueConst handlers[2]); /* is Promise.resolve(value).then without a new promise */
+bool js_elements(JSContext *js, JSValueConst array, const JSValue **elements, uint32_t *count); /* fails for all but plain arrays without holes */
+JSValue js_new_array(JSContext *js, uint32_t count, const JSValue *elements);                   /* does not take the elements over */
+void js_define_field(JSContext *js, JSValueConst object, JSValueConst name, JSValue value);     /* as an object literal does */
+void js_set_mark(JSValueConst object, uint32_t mark);                                           /* of a plain object; no script sees it */
+uint32_t js_mark_of(JSValueConst value);                                                        /* 0 if it has none */
+size_t js_heap_size(JSRuntime *runtime);
+
+/* Makes an object that cannot be extended, with the prototype and the properties of a plain one, and returns where its
+ * values go. Set them all before making another object. It returns NULL unless the model has so many properties. */
+JSValue *js_new_like(JSContext *js, JSValueConst model, uint32_t count, JSValue *object);
 
 /* Each kind of plugin names its module of the kit, and adds its own functions to the kit's `host`. */
 extern const char kit_module[];

@@ -3,13 +3,13 @@ import "./globals.js";
 import { about, host } from "./host.js";
 import { brief, exported, load, report, settle } from "./script.js";
 
-const PASS = 0, MASK = 2, ORDER = 3, EDIT = 4, DENY = 5, ERROR = 255;
+const PASS = 0, EDIT = 4, DENY = 5, ERROR = 255;
 const CACHEABLE = 1 << 8;
-const UNCHANGED = 1, TOO_LONG = 16;
+const TOO_LONG = 16;
 const MAX_REASON = 1024, MAX_WEIGHT = 42949672, MAX_PRIORITY = 65535;
 const WARN = 3;
 
-const outBytes = new Uint8Array(host.out), outPositions = new Uint16Array(host.out);
+const outBytes = new Uint8Array(host.out);
 
 /** @type {Filter} */
 let decide;
@@ -17,13 +17,8 @@ let decide;
 let change;
 let flags = 0;
 
-/**
- * The instances of the last frame. The script gets a copy of the list, which it may sort.
- * @type {Instance[]}
- */
-let instances = [];
-
 export function start() {
+  host.keepLists(about.listMemory ?? 0);
   return load((exports) => {
     if (about.rewrites) change = exported(exports, "rewrite", "document, request, service");
     else if (exports.rewrite) throw new TypeError("it exports rewrite, so may: [rewrite] is expected in its manifest");
@@ -45,10 +40,10 @@ function failure(error) {
 /** @param {number} frameFlags */
 export function filter(frameFlags) {
   try {
-    if (!(frameFlags & UNCHANGED)) instances = host.instances();
     if (frameFlags & TOO_LONG) throw new RangeError("a header or parameter of the request is too long for a filter");
-    const answer = settle(decide(instances.slice(), request(), service()));
-    if (Array.isArray(answer)) return keep(positionsOf(answer));
+    const answer = settle(decide(host.instances(), request(), service()));
+    const chosen = Array.isArray(answer) ? (host.choose(answer) ?? host.choose(originalsOf(answer))) : undefined;
+    if (chosen !== undefined) return chosen + flags;
     if (answer?.deny !== undefined) return deny(answer);
     throw new TypeError(`filter returned ${brief(answer)}; the instances to keep, or {deny: STATUS, reason}, expected`);
   } catch (error) {
@@ -89,7 +84,6 @@ const undeclared = (name, need) => `${name} is not passed: needs: {${need}} in t
 
 /** @type {Record<string, string>} */
 const attributes = { zone: "client.zone", ip: "client.ip", token: "client.token" };
-const attributeNames = about.attrs.map((attribute) => attribute.replace("client.", ""));
 
 const ofHeaders = refusing((name) => {
   if (name === "get") return 'headers are a plain object: request.headers["name"] expected';
@@ -115,65 +109,38 @@ const ABI_OF_PRIORITIES = `abi: "1.7" in the script's manifest expected`;
 const refusePriority = () => { throw new ReferenceError(`instance.priority is not passed: ${ABI_OF_PRIORITIES}`); };
 Object.defineProperty(host.instancePrototype, "priority", { get: refusePriority, set: refusePriority });
 
-/**
- * Returns an object with the texts of some slots.
- * @param {object} prototype
- * @param {string[]} names
- * @param {number} first the index of the first slot
- * @param {Record<string, unknown>} object
- * @returns {any}
- */
-function withSlots(prototype, names, first, object = {}) {
-  for (let i = 0; i < names.length; i++) object[names[i]] = host.slot(first + i);
-  return Object.setPrototypeOf(object, prototype);
-}
-
+const requestNames = ["headers", "query", ...about.attrs.map((attribute) => attribute.replace("client.", ""))];
+const serviceNames = ["name", ...about.record];
 const firstParameter = about.headers.length, firstAttribute = firstParameter + about.query.length, firstValue = firstAttribute + about.attrs.length;
 
 /** @returns {FilterRequest} */
 function request() {
-  return withSlots(ofRequest, attributeNames, firstAttribute, {
-    headers: withSlots(ofHeaders, about.headers, 0),
-    query: withSlots(ofQuery, about.query, firstParameter),
-  });
+  const headers = host.withSlots(ofHeaders, about.headers, 0), query = host.withSlots(ofQuery, about.query, firstParameter);
+  return host.withSlots(ofRequest, requestNames, firstAttribute, headers, query);
 }
 
 const readsTags = about.record.includes("tags");
 
 /** @returns {FilterService} */
 function service() {
-  const values = withSlots(ofService, about.record, firstValue, { name: host.name() });
+  const values = host.withSlots(ofService, serviceNames, firstValue, host.name());
   if (readsTags) values.tags = values.tags?.split("\n") ?? [];
   return values;
 }
 
 /**
- * Returns where the chosen instances stand in the frame.
+ * Returns the instances for which copies such as {...instance, weight} stand.
  * @param {any[]} chosen
  */
-function positionsOf(chosen) {
-  const positions = [];
-  for (let i = 0, at = -1; i < chosen.length; i++) {
-    at = instances.indexOf(chosen[i], at + 1);
-    if (at < 0) return { positions: positionsByID(chosen), sorted: false };
-    positions.push(at);
-  }
-  return { positions, sorted: true };
-}
-
-/**
- * Finds instances in any order, and copies of them, such as {...instance, weight}.
- * @param {any[]} chosen
- */
-function positionsByID(chosen) {
-  const byID = new Map();
+function originalsOf(chosen) {
+  const instances = host.instances(), byID = new Map();
   for (let at = 0; at < instances.length; at++) byID.set(instances[at].id, at);
   return Array.from(chosen, (one, index) => {
     const at = byID.get(one?.id);
     if (at === undefined) throw new TypeError(`filter returned ${brief(one)} at index ${index}; each of the given instances is expected at most once`);
     byID.delete(one.id);
-    if (one !== instances[at]) takeChanges(at, one);
-    return at;
+    if (one !== instances[at]) takeChanges(at, instances[at], one);
+    return instances[at];
   });
 }
 
@@ -181,11 +148,11 @@ let warnedOfPriorities = false;
 
 /**
  * Passes on the weight and the priority of a copy, and refuses any other change.
- * @param {number} at where its instance stands in the frame
+ * @param {number} at where the instance stands in the frame
+ * @param {Instance} instance
  * @param {any} copy
  */
-function takeChanges(at, copy) {
-  const instance = instances[at];
+function takeChanges(at, instance, copy) {
   for (const [field, value] of Object.entries(instance)) {
     if (!(field in copy) || copy[field] === value) continue;
     if (field === "weight") host.setWeight(at, hundredthsOf(copy));
@@ -217,19 +184,6 @@ function priorityOf({ id, priority }) {
     throw new RangeError(`filter gave the instance ${id} the priority ${brief(priority)}; a whole number from 0 to ${MAX_PRIORITY} expected`);
   }
   return priority;
-}
-
-/** @param {{positions: number[], sorted: boolean}} choice */
-function keep({ positions, sorted }) {
-  if (!sorted && positions.some((at, i) => at < positions[i - 1])) {
-    outPositions.set(positions);
-    return verdict(ORDER, positions.length);
-  }
-  if (positions.length === instances.length) return verdict(PASS);
-  const size = (instances.length + 7) >> 3;
-  outBytes.fill(0, 0, size);
-  for (let i = 0; i < positions.length; i++) outBytes[positions[i] >> 3] |= 1 << (positions[i] & 7);
-  return verdict(MASK, size);
 }
 
 /** @param {Denial} denial */

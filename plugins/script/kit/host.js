@@ -30,8 +30,10 @@
  * @typedef {object} ParsedURL
  *
  * @typedef {object} OfFilters
- * @property {() => Instance[]} instances
- * @property {(index: number) => string | undefined} slot
+ * @property {(memory: number) => void} keepLists lets the objects of earlier frames take a part of a memory of so many bytes
+ * @property {() => Instance[]} instances a new list each time, which the script may sort
+ * @property {(chosen: unknown[]) => number | undefined} choose the verdict without flags, if a plain array has the instances themselves, each at most once
+ * @property {(prototype: object, names: string[], first: number, ...values: unknown[]) => any} withSlots an object whose first names have the values, and the others the texts of the slots from first on
  * @property {() => string} name
  * @property {() => string} document
  * @property {(position: number, hundredths: number) => void} setWeight
@@ -73,7 +75,7 @@ Reflect.deleteProperty(globalThis, "edgecacheHost");
  * The name of the script's file, whether it is a Worker and a classic script (see worker.go), its bindings, and what its manifest says.
  * @typedef {{listed: boolean, process: boolean, names: string[] | null}} Env see env.go
  * @typedef {{fields: Record<string, string>, shown: Record<string, boolean>}} Cloudflare see cf.js
- * @type {{file: string, cf?: Cloudflare, worker: boolean, classic: boolean, env: Env | null, bindings: string[], headers: string[], query: string[], attrs: string[], record: string[], rewrites: boolean, priorities: boolean}}
+ * @type {{file: string, cf?: Cloudflare, worker: boolean, classic: boolean, env: Env | null, bindings: string[], headers: string[], query: string[], attrs: string[], record: string[], rewrites: boolean, priorities: boolean, listMemory?: number}}
  */
 export const about = JSON.parse(host.about());
 
