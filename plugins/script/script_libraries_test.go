@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/script"
 )
 
@@ -26,6 +28,24 @@ func TestTheUsualHTTPClientsWorkInAnAdapter(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		} else if got, _ := rec.Metadata.Get("said"); strings.TrimSpace(got) != want {
 			t.Errorf("%s gives %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestPopularLibrariesWorkInAFilter(t *testing.T) {
+	m, err := modules.Load(testkit.Bundle(t, testkit.Installed(t, "script-libraries"), "testdata/libraries/filters.js"), "", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	trial, err := filter.NewTrial(m, nil, false, discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer trial.Close()
+	for _, library := range []string{"ajv", "dayjs", "ipaddr", "jose", "lodash", "minimatch", "picomatch", "semver", "uuid", "zod"} {
+		out, err := trial.Call(record(t, web), &filter.Case{Params: map[string]string{"library": library}})
+		if err != nil || !slices.Equal(out.Kept, []int{0}) {
+			t.Errorf("%s keeps %v, want the first: %v", library, out.Kept, err)
 		}
 	}
 }

@@ -107,7 +107,7 @@ for (const field of ["protocol", "url", "endpoints"]) {
 // Instances have a priority of their own if the manifest has the ABI for it. An earlier release would ignore a new one.
 const ABI_OF_PRIORITIES = `abi: "1.7" in the script's manifest expected`;
 const refusePriority = () => { throw new ReferenceError(`instance.priority is not passed: ${ABI_OF_PRIORITIES}`); };
-Object.defineProperty(host.instancePrototype, "priority", { get: refusePriority, set: refusePriority });
+if (!about.priorities) Object.defineProperty(host.instancePrototype, "priority", { get: refusePriority, set: refusePriority });
 
 const requestNames = ["headers", "query", ...about.attrs.map((attribute) => attribute.replace("client.", ""))];
 const serviceNames = ["name", ...about.record];
