@@ -109,6 +109,8 @@ func reorders[T any](was, is []T, name func(T) string) bool {
 func (v Version) Hash(key string) string {
 	byName := map[string]any{}
 	for part, values := range v.parts() {
+		delete(values, "listen") // a mirror may listen on each member's own address
+		delete(values, "listen_redirect")
 		byName[part.String()] = values
 	}
 	mac := hmac.New(sha256.New, []byte(key))

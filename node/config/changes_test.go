@@ -31,10 +31,10 @@ func versionOf(t *testing.T, text string) config.Version {
 }
 
 func TestTheHashIsKeyedAndLeavesOutWhatMembersDifferIn(t *testing.T) {
-	const secret = "registries: [{name: a, type: consul, token: %s}]\nnode: {name: %s}"
+	const secret = "registries: [{name: a, type: consul, token: %s}, {name: m, type: http, address: \"http://m.test\", listen: \"%s:80\"}]\nnode: {name: %[2]s}"
 	one := versionOf(t, fmt.Sprintf(secret, "first", "one"))
 	if one.Hash("k") != versionOf(t, fmt.Sprintf(secret, "first", "two")).Hash("k") {
-		t.Error("the name of the node counts")
+		t.Error("the name or the address of the node counts")
 	}
 	if one.Hash("k") == one.Hash("other") || one.Hash("k") == versionOf(t, fmt.Sprintf(secret, "second", "one")).Hash("k") {
 		t.Error("the key or the secret does not count")

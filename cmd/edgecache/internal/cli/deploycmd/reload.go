@@ -87,7 +87,7 @@ func (p *rolloutProgress) printReload(r *registry.Rollout) {
 		case n.State == registry.NodeSwitched:
 			p.tell(&n, "switched to "+n.New)
 		case len(n.Kept) > 0 && outcome(&n) != "":
-			p.tell(&n, "went back, except for "+strings.Join(n.Kept, ", ")+", because going back never restores access: correct its file, and reload")
+			p.tell(&n, "keeps the new "+strings.Join(n.Kept, ", ")+", because going back never restores access; any other change has gone back")
 		default:
 			p.tell(&n, strings.TrimSuffix(outcome(&n), "; 0 of 0 calls failed"))
 		}

@@ -32,7 +32,7 @@ func TestAnUndoneReloadSaysWhatAMemberKeeps(t *testing.T) {
 		{Name: "a", State: registry.NodeReturned, Kept: []string{"http.tokens"}},
 		{Name: "b", State: registry.NodeSwitched, Error: "it cannot go back"},
 	}})
-	if got := out.String(); !strings.HasPrefix(got, "a went back, except for http.tokens,") || !strings.HasSuffix(got, "\nb: it cannot go back\n") {
+	if got := out.String(); !strings.HasPrefix(got, "a keeps the new http.tokens,") || !strings.HasSuffix(got, "\nb: it cannot go back\n") {
 		t.Error(got)
 	}
 }
