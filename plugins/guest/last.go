@@ -40,9 +40,10 @@ func (s *Source) from() []byte {
 // KeepLast keeps a module that runs, so that a later start finds it.
 func (c *Cache) KeepLast(s Source, m *Module) {
 	files := m.files
-	if m.files = nil; files == nil || !c.keeps {
+	if files == nil || !c.keeps { // a node that only checks a module leaves the files to the one that runs it
 		return
 	}
+	m.files = nil
 	files[lastFrom] = s.from()
 	c.mu.Lock()
 	defer c.mu.Unlock()

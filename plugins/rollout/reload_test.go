@@ -48,7 +48,7 @@ func (f stagedFile) Observe() (list []rollout.Observed, _ error) {
 
 func (f stagedFile) Recheck(_ context.Context, observed int) (rollout.Recheck, error) {
 	list, _ := f.Observe()
-	return rollout.Recheck{Alone: list[observed].Plugin == "faulty", Shared: list[observed].Plugin == "down"}, nil
+	return rollout.Recheck{Alone: list[observed].Plugin != "down", Shared: list[observed].Plugin == "down"}, nil
 }
 
 func (f stagedFile) End(result string) ([]string, error) {
