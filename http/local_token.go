@@ -13,7 +13,8 @@ import (
 )
 
 // A localToken is the operator's way into an admin port that has no tokens while the data port demands
-// one. That port answers lookups too, so it must not be open. The token lasts as long as the process.
+// one. That port answers lookups too, so it must not be open. It is also the way into a port none of whose
+// tokens may give commands, as when Prometheus has the only one. The token lasts as long as the process.
 type localToken struct {
 	inForce atomic.Bool
 	path    atomic.Pointer[string] // nil: it is in no file
@@ -29,9 +30,11 @@ func (s *Server) adminTokens(o Options, a AdminOptions) (tokens []Token, without
 	l := &s.local
 	l.hadOwn = a.Guarded() || l.hadOwn && a.WithoutTokens == ""
 	waived := a.WithoutTokens == PortOpen || s.admins.Insecure || s.deps.SaveToken == nil
-	l.inForce.Store(!l.hadOwn && !waived && s.data.tokens.Guarded())
+	commands := func(t Token) bool { return slices.Contains(t.Scopes, auth.ScopeAdmin) }
+	onlyReaders := len(a.Tokens) > 0 && a.Issued == nil && !slices.ContainsFunc(a.Tokens, commands)
+	l.inForce.Store(onlyReaders && s.deps.SaveToken != nil || !l.hadOwn && !waived && s.data.tokens.Guarded())
 	switch {
-	case l.hadOwn:
+	case !l.inForce.Load() && l.hadOwn:
 		return a.Tokens, a.WithoutTokens
 	case !l.inForce.Load():
 		return nil, PortOpen
@@ -39,6 +42,9 @@ func (s *Server) adminTokens(o Options, a AdminOptions) (tokens []Token, without
 		l.secret = rand.Text()
 	}
 	own := Token{Name: "local", SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(l.secret))), Scopes: []string{auth.ScopeAdmin}}
+	if onlyReaders {
+		return append(slices.Clone(a.Tokens), own), PortClosed
+	}
 	return append(slices.Clone(o.Tokens), own), PortClosed
 }
 

@@ -14,8 +14,8 @@ import (
 func TestWhatATokenMayNotSaysWhatWouldHelp(t *testing.T) {
 	text := twoPorts + "registries: [{name: files, type: file, path: none.yaml}]\n"
 	hash := func(token string) string { sum := sha256.Sum256([]byte(token)); return hex.EncodeToString(sum[:]) }
-	text = strings.Replace(text, "admin: {", fmt.Sprintf(`admin: {tokens: [{name: ci, sha256: %s, scopes: [invalidate], registries: [files]}, {name: eye, sha256: %s, scopes: [read]}], `,
-		hash("narrow"), hash("reader")), 1)
+	text = strings.Replace(text, "admin: {", fmt.Sprintf(`admin: {tokens: [{name: ci, sha256: %s, scopes: [invalidate], registries: [files]}, {name: eye, sha256: %s, scopes: [read]}, {name: ops, sha256: %s, scopes: [admin]}], `,
+		hash("narrow"), hash("reader"), hash("operator")), 1)
 	admin := runNode(t, text, func(c *config.Config) { c.Node.DataDir = "" })
 	for _, tc := range []struct {
 		token string
