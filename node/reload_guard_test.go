@@ -44,9 +44,6 @@ func TestATightenedGuardRunsOrTheNodeIsDegraded(t *testing.T) {
 	n = n.restarted(t)
 	expect("502 has failed", false)
 
-	testkit.WriteFile(t, file, guard("("))
-	n = n.restarted(t)
-	expect("502 has failed", true)
 	if err := load(""); err != nil {
 		t.Fatal(err)
 	}

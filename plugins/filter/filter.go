@@ -3,6 +3,7 @@ package filter
 import (
 	"cmp"
 	"errors"
+	"io/fs"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -84,6 +85,9 @@ func (f *Filter) prepare(o Options) (*change, error) {
 	err := refused
 	if err != nil && starts && o.Validate() == nil {
 		err = f.cache.FallBack(o.source(), refused, func(m *guest.Module) (err error) {
+			if m.Manifest.Kind == guest.KindHandler {
+				return fs.ErrNotExist // it may admit whom the operator has since shut out
+			}
 			if configured != nil && configured.Manifest.Kind != guest.KindAdapter {
 				if err := m.CheckKind(configured.Manifest.Kind); err != nil {
 					return err
