@@ -46,6 +46,7 @@ var faultRows = map[faults.Kind]struct {
 	faults.FilterFailing:      {summary: "filter degraded", alert: "PluginFailing", series: "edgecache_plugins_breaker_open 1"},
 	faults.HandlerFailing:     {summary: "plugin degraded", alert: "Fault"},
 	faults.PluginOutdated:     {summary: "plugin degraded", alert: "Fault"},
+	faults.PluginLoses:        {summary: "plugin degraded", alert: "Fault"},
 	faults.PluginLagging:      {summary: "plugin degraded", alert: "Fault"},
 	faults.StoreDown:          {summary: "store down", alert: "DiskFailing", series: `edgecache_store_state{state="ok"} 0`},
 	faults.StoreSlow:          {summary: "store slow", alert: "DiskFailing", series: `edgecache_store_state{state="ok"} 0`},

@@ -68,7 +68,7 @@
 //	union.go, leave.go, expel.go                 joins two clusters, leaves, expels
 //	refusals.go, outdated.go                     nodes that are kept out, also for an old release
 //	memberlist*.go                               that library: failure detection, its timeouts, a second path
-//	keyring.go, driver_key.go                    rotates the keys of gossip.secret_file; the agreed key
+//	keyring*.go, driver_key.go                   rotates the keys of gossip.secret_file; the agreed key
 //	owners*.go                                   which member owns a name
 //	copies*.go, driver_copies*.go                asks an owner for a copy, with the timeouts
 //	lists*.go, bodies.go, replicas.go, calls.go  lists of names, large bodies, offers to replicas, other calls

@@ -48,6 +48,7 @@ func (c *change) opens(r *config.Registry) bool {
 func (n *Node) apply(ctx context.Context, c change) error {
 	defer n.tellPlugins(c.via, n.plugins.Status())
 	defer n.announcePlugins()
+	defer n.followPlugins()
 	next := c.config.WithModules(c.modules).WithLoaded(c.loaded)
 	filters, err := n.preparePlugins(ctx, &c, next)
 	if err != nil {

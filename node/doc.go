@@ -26,7 +26,7 @@
 // # Calls between members
 //
 // Gossip carries calls that it does not understand, and the first byte of each says whose it is. [Node.answerMember] hands
-// a call to the fleet, a freeze, the rotation of a token, a certificate's challenge, a plugin's log or a rollout.
+// a call to the fleet, a freeze, the rotation of a token, a certificate's challenge, a restart, a plugin's log or a rollout.
 //
 // # What must stay true
 //
@@ -45,5 +45,6 @@
 //   - status*.go have the status and the faults, and metrics*.go all metrics.
 //   - check.go makes a node that never opens, for the commands check and doctor.
 //   - Package acme gets the certificates of domains, and package tokens rotates tokens on all members.
+//   - Package restart judges the plugins that have changed since the last start, and restart.go connects it.
 //   - Package history keeps the former records of services, and package freeze makes all nodes serve those.
 package node

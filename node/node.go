@@ -28,6 +28,7 @@ import (
 	"github.com/edgecache/edgecache/mirror/server"
 	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/node/freeze"
+	"github.com/edgecache/edgecache/node/restart"
 	"github.com/edgecache/edgecache/node/tokens"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -111,6 +112,7 @@ type Node struct {
 	rotations  *tokens.Keeper
 	copiesWait copiesWait
 
+	restart      *restart.Keeper
 	rollouts     *rollout.Member
 	managed      atomic.Pointer[map[string]managedPlugin] // by name; changes under reloading
 	deployedUp   *deployed.Leaf                           // nil: the node has no parent
@@ -214,7 +216,8 @@ func (n *Node) newEngine(cfg *config.Config) error {
 	n.inherited.Store(inherited)
 	if n.gossip, err = n.newGossip(cfg); err == nil {
 		n.newFreezes(cfg)
-		n.cache, err = cache.New(n.cacheOptions(cfg, regs))
+		n.loadRestart(opened, regs)
+		n.cache, err = cache.New(n.cacheOptions(cfg, n.restart.Guard(regs)))
 	}
 	if err != nil {
 		return errors.Join(err, opened.close(nil)) // once there is a cache, it closes them
@@ -311,6 +314,8 @@ func (n *Node) Open() error {
 	n.openLeaf()
 	n.rollouts.Follow()
 	n.startFeeds(n.topics)
+	n.restart.Open(n.cache)
+	n.onClose(n.restart.Close)
 	if n.verifier != nil {
 		n.verifier.Open()
 	}

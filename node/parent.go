@@ -27,6 +27,7 @@ func (n *Node) openParent(cfg *config.Config) (err error) {
 	switch {
 	case n.gossip != nil:
 		o.Members, o.File = n.gossip, cfg.InDataDir("cluster.json")
+		o.Shunned = func() bool { ready, _ := n.restart.Ready(); return !ready }
 		o.Roster, o.Flags = cfg.InDataDir("leaves.json"), n.flags
 	case n.leaf != nil && cfg.Leaves.Listen != "":
 		o.Above = n.leaf
@@ -72,6 +73,9 @@ func (n *Node) answerMember(ctx context.Context, from uint64, request []byte) []
 		return answer
 	}
 	if answer := n.answerPluginLog(request); answer != nil {
+		return answer
+	}
+	if answer := n.restart.Answer(request); answer != nil {
 		return answer
 	}
 	return n.rollouts.Serve(ctx, from, request)

@@ -65,8 +65,9 @@ func (n *Node) ready() (ready bool, faults []fault.Fault) {
 	if !ready {
 		faults = append(faults, fault.Fault{Kind: fault.Loading, Text: n.whyLoading()})
 	}
-	ready = ready && len(n.rollouts.Lags()) == 0
-	faults = slices.Concat(faults, n.addressFaults(faults), n.feeds.faults(), n.mirrorFaults(), n.serviceFaults(), n.handlerFaults(), n.plugins.Faults(), n.rollouts.Faults())
+	tried, losses := n.restart.Ready()
+	ready = ready && tried && len(n.rollouts.Lags()) == 0
+	faults = slices.Concat(faults, losses, n.addressFaults(faults), n.feeds.faults(), n.mirrorFaults(), n.serviceFaults(), n.handlerFaults(), n.plugins.Faults(), n.rollouts.Faults())
 	if n.dns != nil {
 		faults = append(faults, n.dns.Faults()...)
 	}

@@ -10,6 +10,7 @@ image:
 
 # The configuration of the nodes, as in edgecache.sample.yaml. The chart adds
 # addresses, the data directory and the cluster.
+# A change restarts the members in turn, and stops at one whose plugin then loses its services.
 config:
   registries:
     - {name: kubernetes, type: kubernetes}

@@ -59,6 +59,7 @@ type ParentSetup struct {
 	Admit     func(from netip.Addr, token string) (*access.Pass, error)
 	Rotations Rotations // nil: no token is ever replaced
 	Draining  func() bool
+	Shunned   func() bool // leaves should prefer another parent, whose answers are better; nil: never
 	Logger    *slog.Logger
 
 	// A member has the first two, and a leaf the third.
@@ -251,7 +252,8 @@ func (p *Parent) place() (at place, most *Rights) {
 		synced := p.setup.Members.Synced()
 		at = place{Cluster: p.ids.shown(synced), Chain: []hop{p.self}, Good: synced}
 	}
-	at.Good = at.Good && !p.setup.Draining()
+	shunned := p.setup.Shunned != nil && p.setup.Shunned()
+	at.Good = at.Good && !p.setup.Draining() && !shunned
 	return at, most
 }
 

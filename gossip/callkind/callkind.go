@@ -10,6 +10,7 @@ const (
 	Ledger    = 'H'
 	PluginLog = 'P'
 	Roll      = 'R'
+	Restart   = 'S'
 	Tokens    = 'T'
 	View      = 'V'
 )

@@ -152,7 +152,7 @@ func (g *generation) samplesFor(ctx context.Context, next *generation) (list []*
 			continue
 		}
 		if read := copyOf(s, s.key, slots); !slices.ContainsFunc(list, read.equal) {
-			read.mirror, list = s.mirror, append(list, read)
+			read.mirror, read.headers, list = s.mirror, s.headers, append(list, read)
 		}
 	}
 	slices.SortStableFunc(list, func(a, b *sample) int {

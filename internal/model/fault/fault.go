@@ -53,6 +53,7 @@ const (
 	HandlerFailing Kind = "handler_failing"
 	PluginLagging  Kind = "plugin_lagging"
 	PluginOutdated Kind = "plugin_outdated"
+	PluginLoses    Kind = "plugin_loses"
 
 	StoreDown    Kind = "store_down"
 	StoreSlow    Kind = "store_slow"
@@ -105,6 +106,7 @@ var summaries = map[Kind]string{
 	HandlerFailing:     "plugin degraded",
 	PluginLagging:      "plugin degraded",
 	PluginOutdated:     "plugin degraded",
+	PluginLoses:        "plugin degraded",
 	StoreDown:          "store down",
 	StoreSlow:          "store slow",
 	StoreFull:          "store full",
