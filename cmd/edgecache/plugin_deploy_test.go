@@ -46,6 +46,9 @@ func TestADeployedVersionLastsOnANodeThatIsAlone(t *testing.T) {
 		s.web()
 	}
 	next := signedEcho(t, key, anywhere+"version: \"2\"", "ec_list")
+	folder := t.TempDir()
+	testkit.WriteFile(t, filepath.Join(folder, "a.ts"), "/* edgecache {name: a, kind: adapter} */")
+	do(1, "edgecache plugin build "+folder+" builds it", module, "deploy", "echo", folder, "-y")
 	do(1, "is not signed", module, "deploy", "echo", module, "-y")
 	do(1, "no key of plugins.trust made this signature", module, "deploy", "echo", signedEcho(t, stranger, anywhere), "-y")
 	do(1, "http://127.0.0.1:9", module, "deploy", "echo", signedEcho(t, key, "http: [\"http://127.0.0.1:9\"]"), "-y", "--force")

@@ -31,7 +31,8 @@ func Command(g *cli.Globals) *cobra.Command {
 		Use:   "deploy NAME SOURCE",
 		Short: "Try a new version of a managed plugin on all members, and switch them one by one",
 		Long: "Try a new version of a managed plugin on all members, and show how their answers would differ. Then switch the\n" +
-			"nodes one by one, and go back if failures rise. SOURCE is a signed module: a file, oci://… or https://….\n" +
+			"nodes one by one, and go back if failures rise. SOURCE is a signed module: a file, its folder, oci://… or https://….\n" +
+			"A module that is out of date is refused: edgecache plugin build comes first.\n" +
 			"The node runs the rollout to its end, also if this command is interrupted.",
 		Example: "  edgecache plugin deploy zone zone.wasm --dry-run\n  edgecache plugin deploy shop oci://registry.example.com/shop:1.4 --yes --max-loss 10%",
 		Args:    term.Args(cobra.ExactArgs(2)),
@@ -42,12 +43,16 @@ func Command(g *cli.Globals) *cobra.Command {
 			if _, err := loss.Parse(r.MaxLoss); err != nil && cmd.Flags().Changed("max-loss") {
 				return term.Usage(cmd, fmt.Errorf("--max-loss: %w", err))
 			}
-			b, err := artifact.Get(cmd.Context(), args[1], remote.Options(args[1]))
+			source, err := plugincmd.ModuleToShip(g.Stderr, args[1])
+			if err != nil {
+				return err
+			}
+			b, err := artifact.Get(cmd.Context(), source, remote.Options(source))
 			if err != nil {
 				return err
 			}
 			if len(b.Module) == 0 || len(b.Signature) == 0 {
-				return fmt.Errorf("%s is not signed, and nodes take only versions with the signature of a key in their plugins.trust: edgecache plugin sign makes it", artifact.Shown(args[1]))
+				return fmt.Errorf("%s is not signed, and nodes take only versions with the signature of a key in their plugins.trust: edgecache plugin sign makes it", artifact.Shown(source))
 			}
 			r.Plugin, r.Manifest, r.Signature = args[0], b.Manifest, b.Signature
 			return g.Ask(func(c *client.Client) (err error) {
