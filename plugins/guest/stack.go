@@ -5,8 +5,6 @@ import (
 
 	"github.com/tetratelabs/wazero/api"
 	"github.com/tetratelabs/wazero/experimental"
-
-	"github.com/edgecache/edgecache/internal/base/term"
 )
 
 // A module of Rust or C keeps its arrays in a stack at the beginning of its memory. That is not the
@@ -48,5 +46,5 @@ func (i *Instance) inWords(reason string) string {
 	if m, ok := i.Guest.(experimental.InternalModule); !ok || api.DecodeI32(m.Global(0).Get()) >= redZone {
 		return reason
 	}
-	return fmt.Sprintf("stack overflow: its variables need more than its stack of %s", term.Bytes(uint64(size)))
+	return fmt.Sprintf("stack overflow: its variables need more than its stack of %d KiB", size>>10)
 }

@@ -34,7 +34,7 @@ func withAStack(t *testing.T) *Instance {
 func TestAnOverflowOfTheStackInMemoryIsCalledThat(t *testing.T) {
 	for bytes, want := range map[uint64]string{
 		1 << 20:    "<nil>",
-		1<<20 + 16: "trap: stack overflow: its variables need more than its stack of 1MiB; in deep",
+		1<<20 + 16: "trap: stack overflow: its variables need more than its stack of 1024 KiB; in deep",
 		0:          "trap: out of bounds memory access; in deep",
 	} {
 		i := withAStack(t)
