@@ -47,8 +47,9 @@ type generation struct {
 	rooms  bool          // the module exports ec_room
 	noRoom atomic.Uint32 // the size of a room that the guest did not give; 0: there was none
 
-	ending sync.Once
-	over   chan struct{} // closed after the last instance has ended
+	overruled sync.Once // gives the notice, which is too costly for each request
+	ending    sync.Once
+	over      chan struct{} // closed after the last instance has ended
 
 	began   time.Time
 	starts  atomic.Int64 // how many ns the last instance took to start

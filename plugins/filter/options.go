@@ -147,7 +147,7 @@ func (o *Options) grant(m *guest.Manifest) error {
 	}
 	for _, may := range m.May {
 		if !slices.Contains(o.May, may) {
-			errs = append(errs, fmt.Errorf("its manifest asks for may: %s, which the configuration does not grant: may: [%s] would", may, guest.Joined(append(slices.Clone(o.May), may))))
+			errs = append(errs, fmt.Errorf("its manifest asks for may: %s, which the configuration does not grant: may: [%s] would grant it", may, guest.Joined(append(slices.Clone(o.May), may))))
 		}
 	}
 	return errors.Join(errs...)

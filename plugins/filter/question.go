@@ -122,6 +122,11 @@ func (g *generation) answer(i *instance, q *question) error {
 	g.noteAnswer(q)
 	err = d.apply(q.rec, q.sel, g.least)
 	g.release(i) // after apply, because the decision uses the instance's picks and weights
+	if errors.Is(err, registry.ErrMinKeep) || errors.Is(err, registry.ErrMinKeepFinal) {
+		g.overruled.Do(func() {
+			g.Notice(q.rec.Key.Name, "a verdict leaves fewer instances than min_keep, so clients get all of them")
+		})
+	}
 	return err
 }
 

@@ -75,7 +75,7 @@ Reflect.deleteProperty(globalThis, "edgecacheHost");
  * The name of the script's file, whether it is a Worker and a classic script (see worker.go), its bindings, and what its manifest says.
  * @typedef {{listed: boolean, process: boolean, names: string[] | null}} Env see env.go
  * @typedef {{fields: Record<string, string>, shown: Record<string, boolean>}} Cloudflare see cf.js
- * @type {{file: string, cf?: Cloudflare, worker: boolean, classic: boolean, env: Env | null, bindings: string[], headers: string[], query: string[], attrs: string[], record: string[], rewrites: boolean, priorities: boolean, listMemory?: number}}
+ * @type {{file: string, cf?: Cloudflare, worker: boolean, classic: boolean, env: Env | null, bindings: string[], headers: string[], query: string[], attrs: string[], record: string[], settings: string[], rewrites: boolean, priorities: boolean, listMemory?: number}}
  */
 export const about = JSON.parse(host.about());
 
