@@ -61,7 +61,7 @@ func (p *pagedRegistry) serve(w http.ResponseWriter, r *http.Request) {
 	case page == "":
 		wait = cmp.Or(p.waits, 50*time.Second)
 	case !p.empty.Load():
-		body = fmt.Sprintf(`[{"name": "s%s", "instances": [{"id": "%d", "address": "10.0.0.1"}]}%s]`, page, p.id.Load(), p.beside)
+		body = fmt.Sprintf(`[{"name": "s%s", "instances": [{"id": "%d", "address": "10.0.0.1", "port": 80}]}%s]`, page, p.id.Load(), p.beside)
 	}
 	select {
 	case <-time.After(wait):
