@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -146,6 +148,28 @@ func TestTheStartOfAnAnswerHasNoSecret(t *testing.T) {
 		log := logOfPolls(t, polling(`{ await fetch(config.url + "`+path+`", {headers: {"X-Who": "${secret.token}", "X-Api-Key": "plain"}}); throw Error() }`))
 		if !strings.Contains(log, want) || strings.Contains(log, "hidden") {
 			t.Errorf("want %s in\n%s", want, log)
+		}
+	}
+}
+
+func TestAFixtureNamesWhatTheNodeIgnoresOfAFilter(t *testing.T) {
+	t.Parallel()
+	testkit.WithoutRace(t) // as for adapters
+	f, err := filter.ReadFixture(testkit.Files(t, "f.yaml", "service: {name: web, instances: [{address: a, port: 1}]}\ncases: [{succeeds: true}]"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for code, want := range map[string]string{
+		"filter = (all) => all, cachable = true":               "ignores the export cachable",
+		"filter = (all) => all.map((i) => ({...i, wight: 2}))": "ignores the field wight of an instance",
+		`filter = () => ({deny: 403, message: "no"})`:          "ignores the field message of a refusal",
+	} {
+		m, err := modules.Load(write(t, "kind: filter, may: [deny]", "export const "+code), "", "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if results := f.Results(m, discard); len(results[0].Notices) != 1 || !strings.Contains(results[0].Notices[0].Text, want) {
+			t.Errorf("%s: want %q in %+v", code, want, results)
 		}
 	}
 }

@@ -1,7 +1,7 @@
 // Asks the script about a request, and turns its answer into a verdict of the ABI.
 import "./globals.js";
 import { about, host } from "./host.js";
-import { brief, exported, load, report, settle } from "./script.js";
+import { brief, exported, load, notice, report, settle } from "./script.js";
 
 const PASS = 0, EDIT = 4, DENY = 5, ERROR = 255;
 const CACHEABLE = 1 << 8;
@@ -24,7 +24,7 @@ export function start() {
     else if (exports.rewrite) throw new TypeError("it exports rewrite, so may: [rewrite] is expected in its manifest");
     decide = about.rewrites && !exports.filter ? (all) => all : exported(exports, "filter", "instances, request, service");
     flags = exports.cacheable === true ? CACHEABLE : 0;
-  });
+  }, ["filter", "rewrite", "cacheable"]);
 }
 
 /** @type {(action: number, a32?: number, a16?: number) => number} */
@@ -144,7 +144,7 @@ function originalsOf(chosen) {
   });
 }
 
-let warnedOfPriorities = false;
+let warnedOfPriorities = false, sawCopy = false;
 
 /**
  * Passes on the weight and the priority of a copy, and refuses any other change.
@@ -161,9 +161,18 @@ function takeChanges(at, instance, copy) {
       throw new TypeError(`filter changed the ${field} of the instance ${instance.id}; only weight and priority can be changed`);
     }
   }
+  if (!sawCopy) noticeAdded(instance, copy); // the others are made by the same code
+  sawCopy = true;
   if (!about.priorities && !warnedOfPriorities && Object.hasOwn(copy, "priority")) {
     warnedOfPriorities = true;
     host.log(WARN, `filter returned an instance with a priority, which clients do not get: ${ABI_OF_PRIORITIES} for that`);
+  }
+}
+
+/** @type {(instance: Instance, copy: object) => void} */
+function noticeAdded(instance, copy) {
+  for (const field of Object.keys(copy)) {
+    if (!(field in instance)) notice(`the node ignores the field ${field} of an instance; only weight and priority can be changed`);
   }
 }
 
@@ -187,7 +196,8 @@ function priorityOf({ id, priority }) {
 }
 
 /** @param {Denial} denial */
-function deny({ deny: status, reason = "" }) {
+function deny({ deny: status, reason = "", ...others }) {
+  for (const field in others) notice(`the node ignores the field ${field} of a refusal; deny and reason expected`);
   if (!Number.isInteger(status) || status < 400 || status > 599) throw new RangeError(`filter returned {deny: ${brief(status)}}; a status from 400 to 599 expected`);
   const text = host.encode(String(reason)).subarray(0, MAX_REASON);
   outBytes.set(text);
