@@ -630,7 +630,7 @@ func (s *sweeper) spotCheck(u *upstream) (isWhole bool) {
 	began := s.now()
 	copies, _, _ := s.unconfirmed(u, began)
 	var lost, weighed float64
-	var compared, swung int
+	var compared, swung, vanishing int
 	for _, c := range inRandomOrder(copies)[:min(len(copies), spotCheckSize)] {
 		if out := s.fetch(u.ctx, u, c.name, began); out.err != nil && out.err.NameOnly {
 			continue
@@ -638,6 +638,7 @@ func (s *sweeper) spotCheck(u *upstream) (isWhole bool) {
 			return false // an outage says nothing about the instances
 		}
 		now, _ := u.warm.copyOf(c.name)
+		vanishing += int(now.vanishing)
 		if c.healthy > 0 && !c.hasLost {
 			lost, weighed = lost+max(1-float64(now.healthy)/float64(c.healthy), 0), weighed+1
 		}
@@ -656,6 +657,8 @@ func (s *sweeper) spotCheck(u *upstream) (isWhole bool) {
 	var e *estimate
 	if share := lost / weighed; lost > 0 {
 		e = &estimate{share - math.Sqrt(share*(1-share)/weighed), began}
+	} else if vanishing > 0 { // an earlier sample has met all of these, and their grace goes on
+		e = &estimate{0, began}
 	}
 	u.warm.estimate.Store(e)
 	return true

@@ -32,6 +32,7 @@ func setHealth(f *registrytest.Fake, names int, health registry.Health) {
 
 // healthyIn returns the healthy instances in the copies, less the estimate.
 func healthyIn(c *cache.Cache) int {
+	synctest.Wait() // a sample may be taken at this very moment
 	_, lost := c.Unconfirmed("r")
 	healthy := -lost
 	c.Records(registry.FreezeScope{Registry: "r"}, func(e *registry.Entry) { healthy += e.Record.Healthy() })
@@ -61,8 +62,9 @@ func TestASampleCountsServicesThatVanishBeforeTheirGraceIsOver(t *testing.T) {
 				f.Put(nth(i))
 			}
 			for _, pause := range []time.Duration{25 * time.Second, time.Minute} {
-				if time.Sleep(pause); healthyIn(c) != 0 {
-					t.Errorf("after %s more, %d of %d instances count as healthy", pause, healthyIn(c), names)
+				time.Sleep(pause)
+				if healthy := healthyIn(c); healthy != 0 {
+					t.Errorf("after %s more, %d of %d instances count as healthy", pause, healthy, names)
 				}
 			}
 		})
