@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
@@ -11,8 +12,10 @@ import (
 
 // recordsOfNextPoll returns how many records the cache gets of one poll, which takes a second after a pause of ten.
 func (p *pagedRegistry) recordsOfNextPoll() int {
+	synctest.Wait() // a poll may end at this very moment
 	before := p.cache.Stats().WatchEvents
 	time.Sleep(11 * time.Second)
+	synctest.Wait()
 	return int(p.cache.Stats().WatchEvents-before) - 1 // one event ends the list
 }
 
