@@ -65,13 +65,27 @@ filters: [{name: tenant, plugin: "%[1]s/tenant.js", config: {tenant: %[5]s}, min
 `, d.dir, d.url, s.prefix, s.health, s.tenant)
 }
 
+func (d *appRegistry) startAlone() *node {
+	d.t.Helper()
+	alone := testkit.NewNode(d.t, program, testkit.Address(d.t), testkit.Address(d.t))
+	d.configure(alone, goodSettings)
+	n := launchAdded(d.t, alone)
+	n.serves()
+	n.givesApps(1)
+	return n
+}
+
+func (d *appRegistry) configure(n *testkit.Node, s appSettings) {
+	n.Configure(fmt.Sprintf("http: {listen: %q, drain: 0s, timeout: 30s}\nadmin: {listen: %q}\n", n.Data, n.Admin) + d.sections(s))
+}
+
 // restart gives a node other settings. It stops the node unless that has ended.
 func (d *appRegistry) restart(n *node, s appSettings) {
 	d.t.Helper()
 	if n.Running() {
 		n.stop()
 	}
-	n.Configure(fmt.Sprintf("http: {listen: %q, drain: 0s, timeout: 30s}\nadmin: {listen: %q}\n", n.Data, n.Admin) + d.sections(s))
+	d.configure(n.Node, s)
 	n.Start()
 	n.AwaitOK(n.data + "/healthz")
 }
@@ -92,7 +106,7 @@ func (n *node) reportsLoss(plugin string, ready bool) (text string) {
 		a := n.ask(http.MethodGet, "/v1/status", "")
 		text = ""
 		for _, fault := range a.Degraded {
-			if strings.Contains(fault, "has started with another module") {
+			if strings.Contains(fault, "runs with another module") {
 				text += fault
 			}
 		}
@@ -166,13 +180,7 @@ func TestARollingRestartStopsAtAPluginThatLosesTheServices(t *testing.T) {
 func TestANodeWithoutAWitnessKeepsItsRecordsAndIsReady(t *testing.T) {
 	t.Parallel()
 	d := newAppRegistry(t)
-	n := launchAdded(t, func() *testkit.Node {
-		n := testkit.NewNode(t, program, testkit.Address(t), testkit.Address(t))
-		n.Configure(d.sections(goodSettings))
-		return n
-	}())
-	n.serves()
-	n.givesApps(1)
+	n := d.startAlone()
 
 	d.names.Store("")
 	d.restart(n, appSettings{"apps-", "passing", "shop"})
@@ -184,5 +192,24 @@ func TestANodeWithoutAWitnessKeepsItsRecordsAndIsReady(t *testing.T) {
 
 	runsRemedy(t, fault)
 	n.reportsLoss("", true)
+	n.givesApps(0)
+}
+
+func TestAnAdapterThatIsReloadedInAnOutageIsJudgedAfterIt(t *testing.T) {
+	t.Parallel()
+	d := newAppRegistry(t)
+	n := d.startAlone()
+
+	d.names.Store("")
+	d.configure(n.Node, appSettings{"apps-", "passing", "shop"})
+	if a := n.ask(http.MethodPost, "/v1/config/reload", ""); a.status >= http.StatusMultipleChoices {
+		t.Fatalf("the reload has the status %d", a.status)
+	}
+	n.givesApps(1)
+	d.names.Store(appNames)
+	fault := n.reportsLoss("depot", true)
+	n.givesApps(1)
+
+	runsRemedy(t, fault)
 	n.givesApps(0)
 }

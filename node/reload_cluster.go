@@ -261,7 +261,9 @@ func (r *clusterReload) End(result string) (kept []string, err error) {
 	case r.overridden.Load():
 		return nil, errOverridden
 	case result == registry.RolloutDone && r.asked.Undo == "":
-		n.reloads.confirmed = r
+		if n.reloads.confirmed = r; r.asked.Force {
+			n.restart.Accept(context.Background(), "")
+		}
 		return nil, nil
 	case result == registry.RolloutDone:
 		runs, file = r.next, r.former

@@ -40,8 +40,8 @@ func (n *Node) loadRestart(opened sources, regs []cache.Registry) {
 // runningPlugins returns the adapters and filters. The caller holds n.reloading, or the node does not run yet.
 func (n *Node) runningPlugins(opened sources, regs []cache.Registry) (list []restart.Plugin) {
 	for _, r := range regs {
-		if _, ok := opened[r.Name].Adapter.(*adapter.Adapter); ok {
-			list = append(list, restart.Plugin{ID: restart.ID{Kind: guest.KindAdapter, Name: r.Name}, Digest: r.ShapeDigest()})
+		if a, ok := opened[r.Name].Adapter.(*adapter.Adapter); ok {
+			list = append(list, restart.Plugin{ID: restart.ID{Kind: guest.KindAdapter, Name: r.Name}, Digest: r.ShapeDigest(), Untried: a.Untried()})
 		}
 	}
 	for _, p := range n.plugins.Status() {

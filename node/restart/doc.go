@@ -12,6 +12,8 @@
 // takes that name for unreadable, so it keeps the record and tells nobody of a deletion. The registry also has
 // a fingerprint of its own meanwhile, so that no other member gives it records or takes any.
 //
+// An adapter that a reload or a deploy changes during an outage of its registry has the same trial.
+//
 // A loss past the limit is a fault. The member is also unready while a witness gets the lost answers from
 // the registry, which stops a rolling restart. The trial ends when the loss is within the limit, when the former
 // version is back, or when an operator has accepted the version on any member.

@@ -245,7 +245,7 @@ func (k *Keeper) losingElsewhere(ctx context.Context, id ID) (versions []string)
 
 func (k *Keeper) acceptLocked(p *plugin, versions []string) {
 	if p.accept(versions); len(versions) > 0 && p.trial != nil && k.needsNoTrial(p) {
-		k.Logger.Info("plugins: the version with which the node has started is accepted", p.Kind, p.Name)
+		k.Logger.Info("plugins: the changed version is accepted", p.Kind, p.Name)
 		k.settleLocked(p)
 	}
 }

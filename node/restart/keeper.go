@@ -47,6 +47,8 @@ type Plugin struct {
 	Digest string // of its module and settings; it never leaves the process
 	// Of an adapter at the start: whether the disk has had its registry, and whether with the same digest.
 	Stored, StoredAlike bool
+	// Of an adapter after a change: the registry was down during that change's trial.
+	Untried bool
 }
 
 // These stand for a former version without a hash.
@@ -138,7 +140,9 @@ func (k *Keeper) Open(c *cache.Cache) {
 
 // Close must be called while the cache and the plugins still run.
 func (k *Keeper) Close() {
+	k.mu.Lock() // so that Follow begins no further trial
 	k.stop()
+	k.mu.Unlock()
 	k.running.Wait()
 	if k.cache != nil {
 		k.noteAnswers()
@@ -146,7 +150,7 @@ func (k *Keeper) Close() {
 }
 
 // Follow takes the plugins after a change of the running node. That change has had a trial of its
-// own, which says nothing if the running version was on trial itself. So such a trial goes on.
+// own, which says nothing if the running version was on trial itself, or if the registry was down.
 func (k *Keeper) Follow(list []Plugin) {
 	defer k.save()
 	k.mu.Lock()
@@ -162,10 +166,18 @@ func (k *Keeper) Follow(list []Plugin) {
 		if p.digest == run.Digest {
 			continue
 		}
-		if p.digest = run.Digest; p.trial == nil || k.needsNoTrial(p) {
+		switch p.digest = run.Digest; {
+		case k.needsNoTrial(p), p.trial == nil && !run.Untried:
 			k.settleLocked(p)
-		} else {
+		case p.trial != nil:
 			p.trial.beginAnew()
+		case k.ctx.Err() == nil:
+			t := newTrial(p, true, false)
+			p.trial = t
+			k.running.Go(func() {
+				k.Changed()
+				k.try(p, t)
+			})
 		}
 	}
 	for id, p := range gone {
@@ -267,7 +279,7 @@ func (k *Keeper) Ready() (ready bool, faults []fault.Fault) {
 }
 
 func (k *Keeper) faultOf(p *plugin) fault.Fault {
-	what := "plugin " + p.Name + " has started with another module or other settings, and " + p.trial.loses
+	what := "plugin " + p.Name + " runs with another module or other settings, and " + p.trial.loses
 	if p.isAdapter() {
 		what += "; the node keeps its stored records"
 	}

@@ -38,9 +38,9 @@ type trial struct {
 	witnessed time.Time
 }
 
-func newTrial(p *plugin, stored, isMember bool) *trial {
+func newTrial(p *plugin, stored, pending bool) *trial {
 	return &trial{wake: make(chan struct{}, 1), loaded: make(chan struct{}), since: time.Now(), former: p.Answers,
-		apart: stored, kept: map[string]loss.Answer{}, withheld: map[string]*registry.Record{}, pending: isMember}
+		apart: stored, kept: map[string]loss.Answer{}, withheld: map[string]*registry.Record{}, pending: pending}
 }
 
 // beginAnew forgets the answers of a version that a reload has replaced.
@@ -146,7 +146,7 @@ func (k *Keeper) compare(p *plugin, t *trial) {
 	awaitsNames := q.Former == noVersion && young // the disk may still be loading them
 	if v.passes && (len(former) > 0 || h.complete && !awaitsNames) {
 		if len(former) > 0 {
-			k.Logger.Info("plugins: the version with which the node has started answers like the former one", p.Kind, p.Name, "compared", len(former))
+			k.Logger.Info("plugins: the changed version answers like the former one", p.Kind, p.Name, "compared", len(former))
 		}
 		k.settleLocked(p)
 		return

@@ -81,7 +81,20 @@ func (s *Set) try(ctx context.Context, running *Adapter, o Options, m *guest.Mod
 		t.running = former
 	}
 	t.compareAll(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if delete(s.untried, o.Name); t.Unanswered {
+		s.untried[o.Name] = o.identity(m)
+	}
 	return t.Comparison, nil
+}
+
+// Untried reports whether the trial of the running version has compared nothing, because the registry was down.
+func (a *Adapter) Untried() bool {
+	identity := a.Identity()
+	a.set.mu.Lock()
+	defer a.set.mu.Unlock()
+	return a.set.untried[a.options.Name] == identity
 }
 
 // scratch builds an adapter for a trial, whose values are dropped. The caller closes its generation.

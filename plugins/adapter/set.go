@@ -22,16 +22,17 @@ type Set struct {
 	values string // the directory for the values that adapters keep; "": they stay in memory
 	logger *slog.Logger
 
-	mu     sync.Mutex // protects the fields below
-	opened []*Adapter // in the order in which they were opened
-	keeps  map[string]*keep
+	mu      sync.Mutex // protects the fields below
+	opened  []*Adapter // in the order in which they were opened
+	keeps   map[string]*keep
+	untried map[string]string // by name: the identity of the version whose trial has met an outage
 }
 
 // NewSet returns a set without adapters. The values that adapters keep are
 // written to the directory values, or stay in memory if it is "". Close the
 // adapters before the set.
 func NewSet(c *guest.Cache, values string, logger *slog.Logger) *Set {
-	return &Set{cache: c, values: values, logger: logger, keeps: map[string]*keep{}}
+	return &Set{cache: c, values: values, logger: logger, keeps: map[string]*keep{}, untried: map[string]string{}}
 }
 
 // Open loads the module of an adapter and runs it. If an adapter already runs
