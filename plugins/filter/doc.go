@@ -75,6 +75,7 @@
 //	failure.go, blame.go, garbage.go, breaker*.go    on_failure; whose fault a failure is; circuit breakers
 //	survey.go                                        lists of many names
 //	compare.go, sample.go, deploy.go, recheck.go     tries a new version
+//	probe.go                                         asks a generation outside its pool, for trials
 //	former.go                                        asks the questions by which a start is judged
 //	handler*.go                                      handlers in the chain, and their trials
 //	fixture*.go, trial.go, replay.go                 tests without a node; fixtures of failed calls
