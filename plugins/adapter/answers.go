@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -59,6 +61,7 @@ type answers struct {
 	head    string  // of the last request
 	body    []byte
 	repeats int
+	page    int // the highest that a request has named
 }
 
 // noteAsked notes a request that the call is about to send. A stream may repeat one for ever.
@@ -69,6 +72,12 @@ func (i *instance) noteAsked(t *transfer) {
 	}
 	if a.last, a.head, a.body = nil, t.head, t.body; a.repeats >= manyRepeats && i.call.commit == nil {
 		i.gen.Notice(i.call.name, "one call sends the same request again and again; if it reads pages, pass on the number or the cursor of the next page")
+	}
+	if line, _, _ := strings.Cut(t.head, "\n"); strings.Contains(line, "page=") {
+		if u, err := url.Parse(line[strings.IndexByte(line, ' ')+1:]); err == nil {
+			page, _ := strconv.Atoi(u.Query().Get("page")) // 0 names none
+			a.page = max(a.page, page)
+		}
 	}
 	if strings.Count(t.head, "${") > strings.Count(t.head, "${secret.") {
 		i.gen.Notice(i.call.name, "a request has a ${…} that the node sends as it is; it fills in only ${secret.NAME}")
@@ -104,7 +113,7 @@ func (i *instance) reviewAnswers(c *call, code int32, err error) {
 		i.gen.showAnswer(a)
 	case c.name != "" && !i.gen.hasServices(): // one document has no pages, whatever its fields are called
 	case code >= guest.CodeOK && (c.next == nil || c.polls): // the next call of a list reads on
-		if sign := a.nextPage(c.next); sign != "" {
+		if sign := cmp.Or(a.nextPage(c.next), a.nextInHeader(c.next, i.answers.page)); sign != "" {
 			i.gen.Notice(c.name, "the call has ended at an answer with "+sign+"; if that leads to a further page, read all pages")
 		}
 	}
@@ -125,6 +134,23 @@ func (a *answer) nextPage(cursor *string) string {
 	for _, found := range nextField.FindAllStringSubmatch(text, -1) {
 		if cursor == nil || !strings.Contains(*cursor, strings.TrimPrefix(found[2], `"`)) {
 			return "the field " + found[1]
+		}
+	}
+	return ""
+}
+
+// nextInHeader is [answer.nextPage] for headers such as X-Next-Page. After the last page, such a header
+// is empty, or leads back to a page that the call has read.
+func (a *answer) nextInHeader(cursor *string, read int) string {
+	for _, name := range []string{"X-Next-Page", "Next-Page", "X-Next-Cursor", "X-Next-Page-Token", "X-Next-Token"} {
+		next := a.header.Get(name)
+		page, err := strconv.Atoi(next)
+		switch {
+		case next == "", err == nil && page <= max(read, 1):
+		case cursor != nil && err != nil && strings.Contains(*cursor, next):
+		case cursor != nil && slices.Contains(strings.FieldsFunc(*cursor, func(r rune) bool { return r < '0' || r > '9' }), next):
+		default:
+			return "the header " + name
 		}
 	}
 	return ""

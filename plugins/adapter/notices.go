@@ -105,7 +105,7 @@ func (g *generation) noticeEmits(c *call, whole bool, last *answer) {
 	case !whole || r.usable:
 		return
 	case records == 0:
-		r.notice("", "clients get no service: all records were expected, and there is none")
+		r.notice("", "clients get no service: the adapter has returned no records")
 	case r.defect != "":
 		r.notice(r.of, "clients get no instance of any service: the instances "+r.defect)
 	default:

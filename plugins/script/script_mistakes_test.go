@@ -19,6 +19,9 @@ func depot(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/wrapped":
 		fmt.Fprintf(w, `{"hosts": %s, "next": "2"}`, hosts)
+	case "/paged":
+		w.Header().Set("X-Next-Page", map[string]string{"": "2", "1": "2", "2": r.URL.Query().Get("last")}[r.URL.Query().Get("page")])
+		fmt.Fprint(w, hosts)
 	case "/large":
 		fmt.Fprintf(w, `{"hosts": %s, "note": "%02000000d"}`, hosts, 0)
 	case "/bad":
@@ -85,7 +88,8 @@ func TestTheLogNamesAnAdaptersMistakeOnce(t *testing.T) {
 
 		polling(`each([...await get(), ...await get()], good)`):                `notice left out: several records have the name`,
 		polling(`each([...await get(), {}], good)`):                            `notice left out: emit of "": name is empty`,
-		polling(`each((await get()).hosts ?? [], good)`):                       "notice clients get no service",
+		polling(`each((await get()).hosts ?? [], good)`):                       "notice clients get no service: the adapter has returned no records",
+		polling(`each(await get("/paged"), good)`):                             "notice the call has ended at an answer with the header X-Next-Page",
 		polling(`each((await get("/wrapped")).hosts, good)`):                   "notice the call has ended at an answer with the field next",
 		polling(`{ for (let n = 0; n < 12; n++) await get(); throw Error() }`): "notice one call sends the same request again and again",
 		polling(`each(await get("/wrapped"), good)`):                           `answer 200 {"hosts": [{"app": "…", "ip": "…", "port": …, "state": "UP"}`,
@@ -135,6 +139,16 @@ func TestASoundAdapterGetsNoNotice(t *testing.T) {
 	log := logOfPolls(t, polling(`each(await get(), (h) => ({...good(h), zone: h.app === "db" ? config.optional ?? "a" : undefined}))`))
 	if strings.Count(log, "http ") != strings.Count(log, "\n") {
 		t.Error(log)
+	}
+}
+
+func TestAnAdapterThatReadsAllPagesGetsNoNotice(t *testing.T) {
+	t.Parallel()
+	for _, queries := range [][2]string{{"page=1", "page=2"}, {"page=1", "page=2&last=1"}, {"page=2", "page=1"}} {
+		code := fmt.Sprintf(`(await get("/paged?%s"), each(await get("/paged?%s"), good))`, queries[0], queries[1])
+		if log := logOfPolls(t, polling(code)); strings.Contains(log, "notice") || !strings.Contains(log, "200") {
+			t.Errorf("%v:\n%s", queries, log)
+		}
 	}
 }
 
