@@ -1269,7 +1269,7 @@ paths:
                       additionalProperties: false
                       properties:
                         at: {type: string, format: date-time}
-                        kind: {type: string, enum: [debug, info, warn, error, http, socket, dns, answer, notice, failure], description: "The first four are the plugin's own lines. A notice says what the node does not use of its output, and comes once."}
+                        kind: {type: string, enum: [debug, info, warn, error, http, socket, dns, answer, notice, failure, trial], description: "The first four are the plugin's own lines. A notice says what the node does not use of its output, and comes once."}
                         sha256: {type: string, description: Of the module.}
                         service: {type: string}
                         text: {type: string, description: "Of a request: the method, the URL, and in brackets its query with masked values; the socket, or the DNS question."}
@@ -3778,6 +3778,8 @@ components:
         differing: {type: integer}
         refusal: {type: string, description: Why the version must not take over.}
         fault: {type: string, description: "The refusal, if no max_loss would lift it."}
+        warnings: {type: array, items: {type: string}, description: "The worst loss of each plugin, also below the limit. For people."}
+        notices: {type: array, items: {type: string}, description: The notices that only the new version of an adapter has caused.}
         losses:
           type: array
           description: What the version loses. A node of an earlier release leaves it out.
@@ -3842,7 +3844,7 @@ components:
         open_for: {type: array, items: {type: string}, description: "The services whose breaker is not closed. Left out if `breaker` is about all services."}
         unfiltered: {type: integer, description: "Answers that went out without the filter, because it failed."}
         calls: {type: integer}
-        warning: {type: string, description: "Whom a handler newly admits or refuses, by the trial of the last reload."}
+        warning: {type: string, description: "What the version loses, and whom a handler newly admits or refuses, by the trial of the last reload."}
         memoized: {type: integer, description: "Requests answered by a cached verdict, or by a handler's cached result."}
         skipped: {type: integer, description: Requests while the breaker was open.}
         failures: {type: object, additionalProperties: {type: integer}, description: "By kind: fuel, trap, exit, guest, busy; of filters verdict, frame, broken; of adapters output, deadline."}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/edgecache/edgecache/internal/model/loss"
 	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -34,11 +35,18 @@ func (r *clusterReload) try(ctx context.Context, cfg *config.Config) (*registry.
 	}
 	whole := &registry.PluginTrial{}
 	var refusals []error
+	var totals []string // of the losses, for the other members
 	for _, c := range found {
 		t := c.Report()
 		whole.Names, whole.Requests, whole.Differing = whole.Names+t.Names, whole.Requests+t.Requests, whole.Differing+t.Differing
 		whole.Calls, whole.Differences = append(whole.Calls, t.Calls...), append(whole.Differences, t.Differences...)
 		whole.Unanswered = whole.Unanswered || t.Unanswered
+		if total, loses := loss.Warning(t.Losses); total != "" {
+			totals, whole.Warnings = append(totals, c.Name+": "+total), append(whole.Warnings, c.Name+": "+loses)
+		}
+		for _, notice := range t.Notices {
+			whole.Notices = append(whole.Notices, c.Name+": "+notice)
+		}
 		if why := c.Refusal(); why != nil {
 			whole.Refusal = cmp.Or(whole.Refusal, fmt.Sprintf("its trial refuses the new version of %s (its log says why)", c.Name))
 			refusals = append(refusals, fmt.Errorf("%s %s: %w", c.Kind, c.Name, why))
@@ -55,12 +63,13 @@ func (r *clusterReload) try(ctx context.Context, cfg *config.Config) (*registry.
 		why := r.conceal("its trial refuses a plugin's new version", refused)
 		whole.Refusal = cmp.Or(whole.Refusal, why.Error())
 	}
-	return withoutAnswers(*whole), nil
+	return withoutAnswers(*whole, totals), nil
 }
 
 // withoutAnswers leaves out the differences that quote a plugin's answers or errors, which may quote
-// its settings. Those of access have only a path and two statuses.
-func withoutAnswers(t registry.PluginTrial) *registry.PluginTrial {
+// its settings. Those of access have only a path and two statuses. Of the losses, it leaves the totals.
+func withoutAnswers(t registry.PluginTrial, totals []string) *registry.PluginTrial {
+	t.Warnings, t.Notices = totals, nil
 	t.Differences = slices.DeleteFunc(slices.Clone(t.Differences), func(d registry.PluginDifference) bool {
 		return d.Change != string(guest.ChangeAdmits) && d.Change != string(guest.ChangeRefuses)
 	})

@@ -43,13 +43,15 @@ func (h *Host) stage(next guest.Source, back *guest.Source, try func(*guest.Modu
 			err = fmt.Errorf("%s has changed since it was loaded", old.Path)
 		}
 		if err != nil {
-			return c, fmt.Errorf("the node could not go back to the running version: %w; fix that, and reload", err)
+			return c, fmt.Errorf("a deploy needs the files of the running version as its way back: %w; put the former files back, and deploy again", err)
 		}
 		keys = append(keys, old.Key())
 	}
 	h.staged[next.Name] = keys
 	c, err = try(m)
-	c.New = m.Version()
+	if c.New = m.Version(); err == nil {
+		c.Tell(h.stats(next.Name))
+	}
 	return c, err
 }
 

@@ -125,7 +125,7 @@ func TestAStageNeedsAWayBack(t *testing.T) {
 	h, _ := managedFilter(t, tenant())
 	for _, path := range []string{"testdata/none.wasm", "builtin:zone-affinity"} {
 		_, err := h.StageFilter(t.Context(), hostile("moody")[0], &guest.Source{Kind: guest.KindFilter, Name: "f", Plugin: path}, nil)
-		if err == nil || !strings.Contains(err.Error(), "could not go back") {
+		if err == nil || !strings.Contains(err.Error(), "put the former files back") {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
@@ -178,7 +178,7 @@ func TestAnAdapterIsTriedOnWholeRecordsItsListAndItsWatch(t *testing.T) {
 		"metadata":   `"running":"a has metadata []","new":"a has metadata [v=\"2\"]"`,
 		"short-list": `"running":"2 names, with s1","new":"1 name"}],"refusal":"in its trial`,
 		"bare-watch": `loses 1 of 1 names of the watch that the running one answers: 1 of 1 instances are left out, as in s0`,
-		"no-watch":   `fails for 1 of 2 further calls that the running one answers: watch (`,
+		"no-watch":   `fails in a call that works in the running one: watch (`,
 	} {
 		c, err := h.StageAdapter(t.Context(), options(version), nil, &held{100})
 		if got := reportOf(t, c, err); !strings.Contains(got, want) {

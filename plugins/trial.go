@@ -30,6 +30,9 @@ func (p *Plan) Compare(ctx context.Context, adapters []adapter.Options, held gue
 			list = append(list, *c)
 		}
 	}
+	for _, c := range list {
+		c.Tell(p.host.stats(c.Name))
+	}
 	return list
 }
 
@@ -67,6 +70,9 @@ func (p *Plan) Judge(found []guest.Comparison, adapters []adapter.Options) error
 			p.host.adapters.Refuse(c.Name, err)
 			errs = append(errs, fmt.Errorf("registry %s: %w", c.Name, err))
 		}
+	}
+	if errs == nil {
+		p.host.adapters.Warn(found)
 	}
 	return errors.Join(errs...)
 }

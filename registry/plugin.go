@@ -35,7 +35,7 @@ type PluginStatus struct {
 	LastFailure    string          `json:"last_failure,omitempty"`    // kind, reason, service and version of the last failed call
 	RecentFailures []PluginFailure `json:"recent_failures,omitempty"` // the newest first
 
-	Warning string `json:"warning,omitempty"` // whom a handler newly admits or refuses, by the trial of the last reload
+	Warning string `json:"warning,omitempty"` // what the version loses, and whom a handler newly admits or refuses, by the trial of the last reload
 
 	// The fields below are of handlers only. They have globs, and an empty list matches all.
 	Registries []string `json:"registries,omitempty"` // the mirrors that it answers

@@ -19,7 +19,7 @@ const PluginNotice = "notice"
 // no secret that the node knows.
 type PluginLine struct {
 	At      time.Time `json:"at"`
-	Kind    string    `json:"kind"`              // a level of the plugin's own lines: debug, info, warn, error; or http, socket, dns, answer, notice, failure
+	Kind    string    `json:"kind"`              // a level of the plugin's own lines: debug, info, warn, error; or http, socket, dns, answer, notice, failure, trial
 	SHA256  string    `json:"sha256"`            // of the module
 	Service string    `json:"service,omitempty"` // that was looked up, or for which a filter failed
 	Text    string    `json:"text"`              // of a request: what was asked

@@ -1,6 +1,9 @@
 package registry
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // ConfigRollout takes the place of the plugin in a rollout that reloads the configuration of all
 // members. No plugin can have this name.
@@ -95,6 +98,8 @@ type PluginTrial struct {
 	Refusal     string             `json:"refusal,omitempty"`     // why the version must not take over
 	Fault       string             `json:"fault,omitempty"`       // the Refusal, if no limit of losses would lift it
 	Losses      []PluginLoss       `json:"losses,omitzero"`       // nil: the node's release does not measure them
+	Warnings    []string           `json:"warnings,omitempty"`    // the worst loss of each plugin, also below the limit
+	Notices     []string           `json:"notices,omitempty"`     // of an adapter: those that only the new version has caused
 }
 
 // A PluginLoss says how much a new version loses of one thing that the running version answers.
@@ -125,4 +130,9 @@ type PluginVersion struct {
 	From     string `json:"from,omitempty"`     // file, deploy, or rollout while the version is not confirmed
 	Sequence uint64 `json:"sequence,omitempty"` // of the last rollout that the member knows
 	Error    string `json:"error,omitempty"`    // why it does not run the wanted version, or did not answer
+}
+
+// SameCause reports whether two texts of differences are equal but for the names of their services.
+func SameCause(a, serviceA, b, serviceB string) bool {
+	return a == b || serviceA != "" && strings.ReplaceAll(a, serviceA, serviceB) == b
 }

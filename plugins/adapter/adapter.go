@@ -259,6 +259,7 @@ func (a *Adapter) Status() registry.PluginStatus {
 		s.State = registry.PluginFailing
 	}
 	s.Breaker = "closed" // the registry has a breaker in package cache, and the adapter needs none
+	s.Warning = a.warning()
 	a.stats.Report(&s)
 	g.Module.Report(&s)
 	s.Instances, s.Requests, s.Denied = g.pool.Live(), a.stats.Requests.Load(), a.stats.Denied.Load()

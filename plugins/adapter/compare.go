@@ -125,6 +125,28 @@ func (s *Set) Refuse(name string, why error) {
 	}
 }
 
+// A tried identifies a version of an adapter.
+type tried struct{ name, module, settings string }
+
+// Warn keeps the warnings of a reload's trials, in place of the former ones. An adapter's status has
+// its warning while the version that was tried runs.
+func (s *Set) Warn(found []guest.Comparison) {
+	warnings := map[tried]string{}
+	for _, c := range found {
+		if c.Kind == guest.KindAdapter {
+			warnings[tried{c.Name, c.New, c.Candidate.Settings}] = c.Warning()
+		}
+	}
+	s.warnings.Store(&warnings)
+}
+
+func (a *Adapter) warning() string {
+	if all := a.set.warnings.Load(); all != nil && len(*all) > 0 {
+		return (*all)[tried{a.options.Name, a.current.Load().Module.Version(), a.Identity()}]
+	}
+	return ""
+}
+
 // A comparing is a trial of a new version that is under way.
 type comparing struct {
 	guest.Comparison
@@ -154,6 +176,7 @@ func (o *Options) candidate(m *guest.Module) guest.Candidate {
 // compareAll tries the names that the node holds, the list, the first sync of the watch, and names
 // that nobody has asked for yet. The held names are measured alone too, so that the others hide no loss.
 func (t *comparing) compareAll(ctx context.Context) {
+	defer t.collectNotices()
 	t.records = map[string]*registry.Record{}
 	for _, rec := range t.held.Sample(guest.TrialNames, func(k registry.Key) bool { return k.Registry == t.Name }) {
 		t.records[rec.Key.Name] = rec
@@ -167,6 +190,17 @@ func (t *comparing) compareAll(ctx context.Context) {
 	others := slices.DeleteFunc(t.compareCalls(ctx), func(name string) bool { return t.records[name] != nil })
 	if !t.running.OnlyPolls() || !t.next.OnlyPolls() { // or the watch has shown all that lookups would
 		t.compareNames(ctx, spread(others, guest.TrialNames-len(t.records)), "held and listed names")
+	}
+}
+
+// collectNotices keeps the notices that only the new version has caused. They often explain its losses.
+func (t *comparing) collectNotices() {
+	const most = 5
+	former := t.running.stats.Notices()
+	for _, n := range t.next.stats.Notices() {
+		if len(t.Notices) < most && !slices.ContainsFunc(former, func(f registry.PluginLine) bool { return f.Text == n.Text }) {
+			t.Notices = append(t.Notices, n.Text)
+		}
 	}
 }
 
@@ -290,6 +324,9 @@ func (t *comparing) compare(ctx context.Context, name string) (goOn bool) {
 		d.Change = guest.ChangeVanishes
 	}
 	if d.Running, d.New = difference(was, is); d.Running != d.New {
+		if d.Change == guest.ChangeVanishes && is.rec != nil { // its instances alone do not show why
+			d.New = lost.String()
+		}
 		t.Differences = append(t.Differences, d)
 	}
 	return !is.overran || is.change != guest.ChangeFails // further names would only prolong the refusal

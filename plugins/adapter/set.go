@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/plugins/artifact"
@@ -21,6 +22,8 @@ type Set struct {
 	cache  *guest.Cache
 	values string // the directory for the values that adapters keep; "": they stay in memory
 	logger *slog.Logger
+
+	warnings atomic.Pointer[map[tried]string] // see [Set.Warn]
 
 	mu      sync.Mutex // protects the fields below
 	opened  []*Adapter // in the order in which they were opened

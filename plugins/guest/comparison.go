@@ -40,8 +40,9 @@ type Comparison struct {
 	Skipped      int      // sampled requests of a handler that need more than the cache holds
 	Calls        []string // other calls of an adapter that were compared: list, watch
 	Differences  []Difference
-	Unanswered   bool // names are held, but the running version has an answer for none
-	Unsteady     bool // the running version has failed too, so the registry may be to blame for failures of the new one
+	Notices      []string // that only the new version of an adapter has caused
+	Unanswered   bool     // names are held, but the running version has an answer for none
+	Unsteady     bool     // the running version has failed too, so the registry may be to blame for failures of the new one
 
 	Presumed  bool      // the losses rest on no request of a client
 	Candidate Candidate // the new version
@@ -119,11 +120,7 @@ func (c *Comparison) objection() string {
 
 // fault returns the objection that does not depend on a limit, or "".
 func (c *Comparison) fault() string {
-	others, what := c.Requests, "requests"
-	if len(c.Calls) > 0 {
-		others, what = len(c.Calls), "further calls"
-	}
-	return cmp.Or(c.stranger, c.failures(true, c.Compared, "names"), c.failures(false, others, what))
+	return cmp.Or(c.stranger, c.failures(true, c.Compared, "names"), c.failures(false, c.Requests, "requests"))
 }
 
 // failures describes those for names, or all others, of which so many were compared.
@@ -131,6 +128,9 @@ func (c *Comparison) failures(ofNames bool, compared int, what string) string {
 	list := slices.DeleteFunc(slices.Clone(c.Differences), func(d Difference) bool { return ofNames != (d.Request == "") || d.Change != ChangeFails })
 	if len(list) == 0 {
 		return ""
+	}
+	if !ofNames && len(c.Calls) > 0 {
+		return fmt.Sprintf("in its trial, the new version (%s) fails in a call that works in the running one: %s", c.New, examples(list))
 	}
 	return fmt.Sprintf("in its trial, the new version (%s) fails for %d of %d %s that the running one answers: %s", c.New, len(list), compared, what, examples(list))
 }
@@ -145,12 +145,18 @@ func (c *Comparison) lossList() []registry.PluginLoss {
 	return list
 }
 
-// examples describes the first differences of a list.
+// longestShown bounds the text of a difference. An error has its remedy at its end, so it must fit.
+const longestShown = 600
+
+// examples describes the first differences of a list, and gives a cause that repeats only once.
 func examples(list []Difference) string {
-	const most, longest = 3, 300
+	const most = 3
 	var texts []string
-	for _, d := range list[:min(len(list), most)] {
-		texts = append(texts, fmt.Sprintf("%s (%.*s)", cmp.Or(d.Key.Name, d.Request), longest, d.New))
+	for i, d := range list[:min(len(list), most)] {
+		if i > 0 && d.Change == ChangeFails && registry.SameCause(d.New, d.Key.Name, list[i-1].New, list[i-1].Key.Name) {
+			d.New = "likewise"
+		}
+		texts = append(texts, fmt.Sprintf("%s (%.*s)", cmp.Or(d.Key.Name, d.Request), longestShown, d.New))
 	}
 	if len(list) > most {
 		texts = append(texts, "…")
@@ -158,8 +164,15 @@ func examples(list []Difference) string {
 	return strings.Join(texts, ", ")
 }
 
-// Warning says whom the new version of a handler admits or refuses unlike the running one, and what the trial cannot know, or is "".
+// Warning says what an operator must know of a new version that takes over, or is "".
 func (c *Comparison) Warning() string {
+	_, loses := loss.Warning(c.lossList())
+	parts := append([]string{loses, c.access()}, c.Notices...)
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "; ")
+}
+
+// access says whom the new version of a handler admits or refuses unlike the running one, and what the trial cannot know, or is "".
+func (c *Comparison) access() string {
 	var parts []string
 	for _, is := range [][2]Change{{ChangeAdmits, ChangeRefuses}, {ChangeRefuses, ChangeAdmits}} {
 		if list := slices.DeleteFunc(slices.Clone(c.Differences), func(d Difference) bool { return d.Change != is[0] }); len(list) > 0 {
@@ -172,10 +185,13 @@ func (c *Comparison) Warning() string {
 	return outbound.Redact(strings.Join(parts, "; "))
 }
 
-// Log writes a line that sums the comparison up, and one for its warning.
+// Log writes a line that sums the comparison up, and one for each kind of warning.
 func (c *Comparison) Log(to *slog.Logger) {
 	to.Info("plugins: a new version was tried", c.Kind, c.Name, "version", c.New, "names", c.Compared, "differences", len(c.Differences), "examples", examples(c.Differences))
-	if warning := c.Warning(); warning != "" {
+	if _, loses := loss.Warning(c.lossList()); loses != "" {
+		to.Warn("plugins: a new version loses answers", c.Kind, c.Name, "version", c.New, "loss", loses)
+	}
+	if warning := c.access(); warning != "" {
 		to.Warn("plugins: a new version may change who is admitted", KindHandler, c.Name, "version", c.New, "change", warning)
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+const notFound = "not found"
+
 // A Change says what clients lose of one name.
 type Change struct {
 	Had, Lost int  // usable instances
@@ -33,7 +35,7 @@ func Compare(was, is *registry.Record) Change {
 	before := reachOf(was)
 	c := Change{Had: before.usable}
 	if is == nil {
-		c.Lost, c.Gone, c.why = c.Had, true, "not found"
+		c.Lost, c.Gone, c.why = c.Had, true, notFound
 		return c
 	}
 	if len(was.Instances) == 0 && hasContent(was) && !hasContent(is) {

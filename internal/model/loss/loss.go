@@ -61,7 +61,25 @@ func (l Limit) Exceeded(losses []registry.PluginLoss) string {
 		return ""
 	}
 	return fmt.Sprintf("loses %d of %d %s that the running one answers: %s; that is %g%%, and the limit is %g%%",
-		worst.Lost, worst.Of, worst.What, worst.Examples, math.Ceil(10*percent(worst))/10, l.percent)
+		worst.Lost, worst.Of, worst.What, worst.Examples, shownPercent(worst), l.percent)
 }
+
+// Warning describes the worst loss whatever the limit, or returns "". It leaves out those that are the
+// plugin's job or only presumed. total quotes nothing of the plugin's output, and whole adds the cause.
+func Warning(losses []registry.PluginLoss) (total, whole string) {
+	var worst registry.PluginLoss
+	for _, loss := range losses {
+		if !loss.Usual && !loss.Presumed && loss.Lost > worst.Lost { // by number, so that a sample does not hide the total
+			worst = loss
+		}
+	}
+	if worst.Lost == 0 {
+		return "", ""
+	}
+	total = fmt.Sprintf("the new version loses %d of %d %s (%g%%)", worst.Lost, worst.Of, worst.What, shownPercent(worst))
+	return total, total + ": " + worst.Examples
+}
+
+func shownPercent(l registry.PluginLoss) float64 { return math.Ceil(10*percent(l)) / 10 }
 
 func percent(l registry.PluginLoss) float64 { return float64(100*l.Lost) / float64(max(l.Of, 1)) }

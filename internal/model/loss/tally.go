@@ -24,7 +24,8 @@ type Tally struct {
 	answers, instances share
 	causes             causes
 	before, after      hosts
-	served             share // the answers that have had usable instances
+	served             share  // the answers that have had usable instances
+	lastWhy, lastName  string // of the last answer that was lost as a whole
 }
 
 // A share counts what is lost, and names the first answers that have lost some.
@@ -75,7 +76,11 @@ func (t *Tally) AddResponse(name string, lost bool, got string) {
 
 func (t *Tally) count(name string, c Change) {
 	if c.why != "" {
-		name = fmt.Sprintf("%s (%.300s)", name, c.why)
+		repeats := c.why != notFound && registry.SameCause(c.why, name, t.lastWhy, t.lastName)
+		if t.lastWhy, t.lastName = c.why, name; repeats {
+			c.why = "likewise"
+		}
+		name = fmt.Sprintf("%s (%.600s)", name, c.why)
 	}
 	gone := 0
 	if c.Gone {

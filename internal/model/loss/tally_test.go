@@ -100,3 +100,22 @@ func TestAChangeSaysWhyANameIsLost(t *testing.T) {
 		}
 	}
 }
+
+func TestATallyGivesAnErrorThatRepeatsOnce(t *testing.T) {
+	var tally loss.Tally
+	for _, name := range []string{"a1", "a2"} {
+		tally.AddFailure(name, &registry.Record{}, name+" cannot be read")
+	}
+	if got := tally.Losses()[0].Examples; got != "a1 (a1 cannot be read), a2 (likewise)" {
+		t.Error(got)
+	}
+}
+
+func TestAWarningHasTheTotalAndNoUsualLoss(t *testing.T) {
+	total, whole := loss.Warning([]registry.PluginLoss{
+		{What: "names", Lost: 19, Of: 100}, {What: "names of the watch", Lost: 22, Of: 120, Examples: "a"}, {What: "instances", Lost: 50, Of: 60, Usual: true},
+	})
+	if total != "the new version loses 22 of 120 names of the watch (18.4%)" || whole != total+": a" {
+		t.Errorf("%q, %q", total, whole)
+	}
+}

@@ -100,7 +100,10 @@ func deploy(g *cli.Globals, cmd *cobra.Command, c *client.Client, r registry.Rol
 	if report, err = rollOut(g, cmd.Context(), c, r); err != nil {
 		return err
 	}
-	return endRollout(g, cmd.Context(), c, &report)
+	if err = endRollout(g, cmd.Context(), c, &report); report.State == registry.RolloutDone {
+		printWarnings(g.Stderr, &report)
+	}
+	return err
 }
 
 // confirm returns an error unless somebody at a terminal wants the switch.

@@ -35,7 +35,32 @@ func printTrials(w io.Writer, r *registry.Rollout) error {
 		fmt.Fprintln(w, "\nonly the 20 worst differences of each node are shown")
 	}
 	_, err := fmt.Fprintln(w)
+	printWarnings(w, r)
 	return err
+}
+
+// printWarnings prints each notice and each loss of the trials once. The error of a refusal has its loss already.
+func printWarnings(w io.Writer, r *registry.Rollout) {
+	var lines []string
+	nodes := map[string][]string{}
+	add := func(kind string, of func(*registry.PluginTrial) []string) {
+		for _, n := range r.Nodes {
+			for _, text := range of(cmp.Or(n.Trial, &registry.PluginTrial{})) {
+				line := kind + ": " + text
+				if nodes[line] == nil {
+					lines = append(lines, line)
+				}
+				nodes[line] = append(nodes[line], n.Name)
+			}
+		}
+	}
+	add("notice", func(t *registry.PluginTrial) []string { return t.Notices })
+	if r.State != registry.RolloutRefused {
+		add("warning", func(t *registry.PluginTrial) []string { return t.Warnings })
+	}
+	for _, line := range lines {
+		fmt.Fprintln(w, term.Clean(line+" (on "+strings.Join(nodes[line], ", ")+")"))
+	}
 }
 
 // printDifferences prints those of all trials, and reports whether the nodes have found more.
@@ -77,15 +102,18 @@ func printDifferences(w io.Writer, r *registry.Rollout) (hidden bool) {
 	return hidden
 }
 
-// alike reports whether two differences have one cause. For a failure, the former answer is no part of that.
+// alike reports whether two differences have one cause. For a failure or a loss, the former answer is no part of that.
 func alike(a, b registry.PluginDifference) bool {
-	return a.Change == b.Change && a.Request == b.Request && a.New == b.New && (a.Running == b.Running || a.Change == "fails" || a.Change == "unreached")
+	return a.Change == b.Change && a.Request == b.Request && registry.SameCause(a.New, a.Service, b.New, b.Service) &&
+		(a.Running == b.Running || a.Change == "fails" || a.Change == "unreached" || a.Change == "vanishes")
 }
 
 func changeWords(change string) string {
 	switch change {
 	case "unreached":
 		return "gets no answer from the registry"
+	case "vanishes":
+		return "is lost to clients"
 	case "admits":
 		return "is newly admitted"
 	case "refuses":

@@ -59,3 +59,18 @@ func TestTheEndNamesEachVersionThatRuns(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestALossBelowTheLimitEndsTheTrials(t *testing.T) {
+	trial := &registry.PluginTrial{Differing: 2, Warnings: []string{"it loses 2 of 10"}, Notices: []string{"read all pages"}, Differences: []registry.PluginDifference{
+		{Service: "s1", Change: "vanishes", Running: "one", New: "s1 has no port"},
+		{Service: "s2", Change: "vanishes", Running: "two", New: "s2 has no port"},
+	}}
+	nodes := []registry.RolloutNode{{Name: "a", State: registry.NodeStaged, Trial: trial}, {Name: "b", State: registry.NodeStaged, Trial: trial}, {Name: "c"}}
+	const both = "\n\ns1 is lost to clients on a, b\n  now: one\n  new: s1 has no port\n  likewise: s2\n\nnotice: read all pages (on a, b)\n"
+	for state, want := range map[string]string{registry.RolloutTried: both + "warning: it loses 2 of 10 (on a, b)\n", registry.RolloutRefused: both} {
+		var out strings.Builder
+		if err := printTrials(&out, &registry.Rollout{State: state, Nodes: nodes}); err != nil || !strings.HasSuffix(out.String(), want) {
+			t.Errorf("%s: %v\n%s", state, err, &out)
+		}
+	}
+}

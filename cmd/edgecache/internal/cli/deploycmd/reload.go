@@ -40,6 +40,7 @@ func ReloadCluster(g *cli.Globals, cmd *cobra.Command, r registry.RolloutRequest
 		case cancelled:
 			return printResult(g, &report, "the reload that was under way is undone")
 		case report.State == registry.RolloutDone:
+			defer printWarnings(g.Stderr, &report)
 			return endReload(g, &report, r.Undo)
 		}
 		return printEnd(g, &report)
@@ -109,6 +110,7 @@ func printFiles(w io.Writer, r *registry.Rollout) {
 		fmt.Fprintln(w, "\nthe other members keep their differences to themselves, because these may quote settings")
 	}
 	fmt.Fprintln(w)
+	printWarnings(w, r)
 }
 
 func fileResult(n registry.RolloutNode) string {
