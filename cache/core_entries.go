@@ -131,6 +131,9 @@ func (c *core) broughtByWatch(ctx context.Context, u *upstream, name string) boo
 		return false
 	}
 	for {
+		if next := c.ups.Load().byName[u.Name]; next != u { // a reload has ended w, which would seem to start for minutes
+			return next != nil && c.broughtByWatch(ctx, next, name)
+		}
 		state, _ := u.watchOf(name).progress(c.now()) // the owner's watch lease may end w
 		overdue := c.now()-time.Duration(w.began.Load()) > u.fillBudget()
 		if state != watchStarts || overdue || retry.Sleep(ctx, leastPause) != nil {

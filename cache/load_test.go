@@ -192,3 +192,40 @@ func TestRefreshesOfDifferentServicesQueue(t *testing.T) {
 		}
 	})
 }
+
+// An endlessPoll is a source whose first poll does not end.
+type endlessPoll struct{ *registrytest.Fake }
+
+func (endlessPoll) Polls() bool { return true }
+
+func (endlessPoll) Watch(ctx context.Context, _ registry.Revision, _ []string, _ func(registry.Event)) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestTheFirstLoadDoesNotWaitForTheWatchOfAReplacedRegistry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source := func() *registrytest.Fake {
+			f := registrytest.NewFake("r")
+			f.Caps.Watch, f.Caps.WatchAll = true, true
+			f.Put("a", instance("a"))
+			f.SetDelay(10 * time.Millisecond) // so that the watch begins before the list has come
+			return f
+		}
+		r := watched("r", source())
+		r.Source, r.WarmAll = endlessPoll{source()}, true
+		c := open(t, nil, r)
+		time.Sleep(200 * time.Millisecond)
+		if c.Loaded() {
+			t.Fatal("the load has not waited for the first poll")
+		}
+		r.Source, r.Scope = source(), "other"
+		if err := c.Replace(r); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(200 * time.Millisecond)
+		if !c.Loaded() {
+			t.Error("the load still waits")
+		}
+	})
+}
