@@ -154,7 +154,7 @@ func printFlaws(w io.Writer, registries []registry.RegistryStatus) {
 		if r.LeftOut < 2 {
 			continue
 		}
-		fmt.Fprintf(w, "\nregistry %s: %d names cannot be read, wholly or in part; that part is left out or served as it was:\n", term.Clean(r.Name), r.LeftOut)
+		fmt.Fprintf(w, "\nregistry %s: %d names are unreadable or held back, wholly or in part; that part is left out or served as it was:\n", term.Clean(r.Name), r.LeftOut)
 		for _, flaw := range r.Flaws.List() {
 			term.WriteWrapped(w, "  "+term.Clean(flaw))
 		}

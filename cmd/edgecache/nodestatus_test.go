@@ -27,8 +27,8 @@ func TestWhatIsLeftOutIsSeenByOperatorsOnly(t *testing.T) {
 	}
 	code, out, errs := command(t, s.base, "status")
 	for _, want := range []string{
-		"degraded: registry files: 2 names cannot be read, wholly or in part; the first: db: ",
-		"registry files: 2 names cannot be read, wholly or in part; that part is left out or served as it was:\n  db: ", `address "10.0.0.3,10.0.0.4": a host name or an IP address expected`, "\n  web: ", "808080",
+		"degraded: registry files: 2 names are unreadable or held back, wholly or in part; the first: db: ",
+		"registry files: 2 names are unreadable or held back, wholly or in part; that part is left out or served as it was:\n  db: ", `address "10.0.0.3,10.0.0.4": a host name or an IP address expected`, "\n  web: ", "808080",
 	} {
 		if code != 0 || !strings.Contains(out, want) {
 			t.Errorf("status ended with %d, %s and lacks %q:\n%s", code, errs, want, out)

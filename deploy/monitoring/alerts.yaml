@@ -58,7 +58,7 @@ groups:
         for: 10m
         labels: {severity: info}
         annotations:
-          summary: "{{ $value }} names of the registry {{ $labels.registry }} cannot be read, wholly or in part"
+          summary: "{{ $value }} names of the registry {{ $labels.registry }} are unreadable or held back, wholly or in part"
       - alert: EdgecacheRequestsFail
         expr: >-
           sum without (outcome) (rate(edgecache_registry_requests_total{outcome="error"}[5m]))

@@ -88,7 +88,7 @@ tests:
         alertname: EdgecacheServicesLeftOut
         exp_alerts:
           - exp_labels: {instance: edge-1, registry: consul, severity: info}
-            exp_annotations: {summary: "2 names of the registry consul cannot be read, wholly or in part"}
+            exp_annotations: {summary: "2 names of the registry consul are unreadable or held back, wholly or in part"}
   - interval: 1m
     input_series:
       - {series: 'edgecache_gossip_synced{instance="edge-1"}', values: '1 0x9'}

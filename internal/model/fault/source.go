@@ -144,7 +144,7 @@ func (s *Source) faults(kind Kind, why Reason) (list []Fault) {
 	case s.LeftOut == 1:
 		add(LeftOut, "what cannot be read is left out: "+s.FirstDataError)
 	case s.LeftOut > 1:
-		add(LeftOut, fmt.Sprintf("%d names cannot be read, wholly or in part; the first: %s", s.LeftOut, s.FirstDataError))
+		add(LeftOut, fmt.Sprintf("%d names are unreadable or held back, wholly or in part; the first: %s", s.LeftOut, s.FirstDataError))
 	}
 	return list
 }
