@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"iter"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
@@ -24,4 +25,18 @@ func (c *Cache) Asked(key registry.Key) string {
 		return u.upstreamName(key.Name)
 	}
 	return ""
+}
+
+// AskAgain ends the back-off of names whose source has stopped failing them. They are spelled as for [Cache.Asked].
+func (c *Cache) AskAgain(registryName string, asked iter.Seq[string]) {
+	u := c.ups.Load().byName[registryName]
+	if u == nil {
+		return
+	}
+	for a := range asked {
+		name, ok := u.localName(a)
+		if e := c.mem.peek(registry.Key{Registry: u.Name, Name: name}); ok && e != nil && e.fails > 0 {
+			c.fills.fetchSoon(u, name, mustFetch)
+		}
+	}
 }

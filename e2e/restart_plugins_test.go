@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/plugins/guest"
 )
 
 const depotScript = `/* edgecache {name: depot, kind: adapter} */
@@ -212,4 +213,48 @@ func TestAnAdapterThatIsReloadedInAnOutageIsJudgedAfterIt(t *testing.T) {
 
 	runsRemedy(t, fault)
 	n.givesApps(0)
+}
+
+func TestAMemberWithAnEmptyDiskStoresNoUselessRecordsOnTrial(t *testing.T) {
+	t.Parallel()
+	d := newAppRegistry(t)
+	names := []string{"app-a", "app-b"}
+	for i := range guest.TrialNames + 20 { // more than a witness tells of
+		names = append(names, fmt.Sprint("app-", i))
+	}
+	listed := `["` + strings.Join(names, `","`) + `"]`
+	d.names.Store(listed)
+	all := startNodes(t, 2, d.sections(goodSettings))
+	for _, n := range all {
+		n.reportsLoss("", true)
+		n.givesApps(1)
+	}
+	first, critical := all[0], appSettings{"app-", "critical", "shop"}
+	givesNoEmptyAnswer := func() {
+		t.Helper()
+		for _, name := range names {
+			if a := first.ask(http.MethodGet, "/v1/services/"+name+"?tenant=shop", ""); a.status == http.StatusOK && len(a.Instances) == 0 {
+				t.Fatalf("%s: %s", name, a)
+			}
+		}
+	}
+
+	first.stop()
+	if err := os.RemoveAll(filepath.Join(first.Dir, "data")); err != nil {
+		t.Fatal(err)
+	}
+	d.restart(first, critical)
+	first.reportsLoss("depot", false)
+	givesNoEmptyAnswer()
+
+	runsRemedy(t, first.reportsLoss("depot", false))
+	for _, name := range names {
+		first.awaits(name+" has come", "/v1/services/"+name+"?tenant=shop", func(a *answer) bool { return a.status == http.StatusOK })
+	}
+	testkit.Eventually(t, "nothing is held back", func() error {
+		if faults := strings.Join(first.ask(http.MethodGet, "/v1/status", "").Degraded, "\n"); strings.Contains(faults, "the plugin has changed") {
+			return errors.New(faults)
+		}
+		return nil
+	})
 }

@@ -8,9 +8,10 @@
 //   - the disk, which has an adapter's records, and some answers that a filter has lately given,
 //   - a member on the same trial, if this one has an empty disk.
 //
-// While an adapter is on trial, a gate withholds each of its answers that would lose a stored record. The cache
-// takes that name for unreadable, so it keeps the record and tells nobody of a deletion. The registry also has
-// a fingerprint of its own meanwhile, so that no other member gives it records or takes any.
+// While an adapter is on trial, a gate withholds each of its answers that would lose a stored record. If there
+// are former answers, it also withholds a first record without a usable instance, which would outlast the trial.
+// The cache takes such a name for unreadable, so it keeps what it has and tells nobody of a deletion. The registry
+// also has a fingerprint of its own meanwhile, so that no other member gives it records or takes any.
 //
 // An adapter that a reload or a deploy changes during an outage of its registry has the same trial.
 //
@@ -25,7 +26,7 @@
 //
 //	keeper.go    the plugins of a node, and what its disk has of them
 //	trial.go     compares the answers, again and again
-//	gate.go      keeps an adapter from replacing stored records
+//	gate.go      keeps an adapter from replacing stored records, and from storing useless ones
 //	answers.go   gets answers from the cache and the filters
 //	exchange.go  the calls between members; accepts a loss
 package restart

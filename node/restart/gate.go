@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/model/loss"
@@ -33,7 +34,7 @@ func (k *Keeper) Guard(regs []cache.Registry) []cache.Registry {
 	return regs
 }
 
-// A gate is an adapter whose answers cannot be read if they would lose a stored record.
+// A gate is an adapter whose answers cannot be read if they would lose a stored record, or store a useless one.
 type gate struct {
 	*adapter.Adapter
 	keeper   *Keeper
@@ -50,27 +51,55 @@ func (g *gate) awaitStored(ctx context.Context) error {
 	}
 }
 
+// awaitHearing waits until a member with an empty disk knows whether there are former answers.
+func (g *gate) awaitHearing(ctx context.Context) {
+	select {
+	case <-g.trial.heard:
+	case <-time.After(time.Until(g.keeper.started.Add(hearingTime))):
+	case <-ctx.Done():
+	}
+}
+
+// isUseless reports whether a record gives clients neither an instance that they use, nor other content.
+func isUseless(rec *registry.Record) bool {
+	if rec == nil || len(rec.Instances) == 0 && len(rec.Versions)+len(rec.Document) > 0 {
+		return false
+	}
+	return !slices.ContainsFunc(rec.Instances, func(in registry.Instance) bool { return loss.DefectOf(&in) == "" })
+}
+
 // admit returns an error if the cache must not get an answer. rec is nil if the name is not found.
-func (g *gate) admit(name string, rec *registry.Record) error {
+func (g *gate) admit(ctx context.Context, name string, rec *registry.Record) error {
 	if rec != nil && rec.Check() != nil { // the cache keeps its record then
 		return nil
+	}
+	useless := isUseless(rec)
+	if useless { // other answers do not wait, so that a new cluster starts as fast as without a trial
+		g.awaitHearing(ctx)
 	}
 	g.keeper.mu.Lock()
 	defer g.keeper.mu.Unlock()
 	t := g.trial
-	was, ok := t.kept[name]
-	if !ok {
+	if t.over {
 		return nil
 	}
+	was, isKept := t.kept[name]
 	var tally loss.Tally
-	change := tally.Add(name, was.Record(), rec)
-	if exceeded(&tally) == "" {
-		delete(t.kept, name) // from now on, its changes are those of the registry
+	var err error
+	switch change := tally.Add(name, was.Record(), rec); {
+	case exceeded(&tally) != "":
+		err = fmt.Errorf("the stored record stays, since the plugin has changed (%s)", cmp.Or(change.String(), "all instances have one address"))
+	case useless && !isKept && !t.matched[name] && len(t.former) > 0:
+		err = errors.New("the answer is held back, since the plugin has changed (no usable instance)")
+	default:
+		if isKept || rec != nil && !useless {
+			t.matched[name] = true
+		}
+		delete(t.kept, name)
 		delete(t.withheld, name)
 		return nil
 	}
 	t.withheld[name] = was.With(rec).Record()
-	err := fmt.Errorf("the stored record stays, since the plugin has changed (%s)", cmp.Or(change.String(), "all instances have one address"))
 	return &registry.UpstreamError{Registry: g.registry, NameOnly: true, Err: err}
 }
 
@@ -95,7 +124,7 @@ func (g *gate) Lookup(ctx context.Context, name string, have *registry.Record) (
 	}
 	rec, err := g.Adapter.Lookup(ctx, name, have)
 	if err == nil || errors.Is(err, registry.ErrNotFound) {
-		if withheld := g.admit(name, rec); withheld != nil {
+		if withheld := g.admit(ctx, name, rec); withheld != nil {
 			return nil, withheld
 		}
 	}
@@ -120,7 +149,7 @@ func (g *gate) Watch(ctx context.Context, from registry.Revision, names []string
 		return err
 	}
 	withhold := func(e registry.Event) bool {
-		err := g.admit(e.Name, e.Record)
+		err := g.admit(ctx, e.Name, e.Record)
 		if err != nil {
 			emit(registry.Event{Kind: registry.EventUnreadable, Name: e.Name, Err: err, Asked: e.Asked})
 		}

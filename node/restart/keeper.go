@@ -206,7 +206,8 @@ func (k *Keeper) settleLocked(p *plugin) {
 
 func (p *plugin) endTrial() {
 	if t := p.trial; t != nil {
-		p.trial, t.over, t.kept, t.withheld = nil, true, nil, nil
+		p.trial, t.over, t.kept, t.matched = nil, true, nil, nil
+		t.noteHeard()
 		t.wakeUp()
 	}
 }

@@ -23,6 +23,7 @@ const (
 type trial struct {
 	wake   chan struct{} // holds one value: compare again now
 	loaded chan struct{} // closed once kept has the stored records
+	heard  chan struct{} // closed once the node has former answers of its own, or has asked the other members
 	over   bool
 
 	since  time.Time     // when the running version began
@@ -31,6 +32,7 @@ type trial struct {
 	apart    bool                        // the registry has a fingerprint of its own
 	kept     map[string]loss.Answer      // by the name that the adapter is asked for: the records that it has yet to match
 	withheld map[string]*registry.Record // likewise: what it has answered instead; nil: not found
+	matched  map[string]bool             // likewise: it has answered well, so further changes are those of the registry
 
 	pending   bool   // it is not known yet whether there is a witness
 	loses     string // describes a loss past the limit
@@ -39,15 +41,25 @@ type trial struct {
 }
 
 func newTrial(p *plugin, stored, pending bool) *trial {
-	return &trial{wake: make(chan struct{}, 1), loaded: make(chan struct{}), since: time.Now(), former: p.Answers,
-		apart: stored, kept: map[string]loss.Answer{}, withheld: map[string]*registry.Record{}, pending: pending}
+	return &trial{wake: make(chan struct{}, 1), loaded: make(chan struct{}), heard: make(chan struct{}), since: time.Now(), former: p.Answers,
+		apart: stored, kept: map[string]loss.Answer{}, withheld: map[string]*registry.Record{}, matched: map[string]bool{}, pending: pending}
 }
 
 // beginAnew forgets the answers of a version that a reload has replaced.
 func (t *trial) beginAnew() {
 	t.since = time.Now()
 	clear(t.withheld)
+	clear(t.matched)
 	t.wakeUp()
+}
+
+// noteHeard lets the gate go on. The caller holds Keeper.mu.
+func (t *trial) noteHeard() {
+	select {
+	case <-t.heard:
+	default:
+		close(t.heard)
+	}
 }
 
 func (t *trial) wakeUp() {
@@ -75,6 +87,7 @@ func (k *Keeper) try(p *plugin, t *trial) {
 		if over {
 			if apart {
 				k.Changed()
+				k.cache.AskAgain(p.Name, maps.Keys(t.withheld)) // which nobody changes any more
 			}
 			return
 		}
@@ -110,6 +123,9 @@ func (k *Keeper) keepStored(p *plugin, t *trial) {
 		if t.kept = kept; len(t.former) == 0 {
 			t.former = bounded(sample)
 			p.Answers = t.former
+		}
+		if len(t.former) > 0 || k.Members == nil {
+			t.noteHeard()
 		}
 	}
 	k.mu.Unlock()
@@ -168,6 +184,7 @@ func (k *Keeper) takeHearing(p *plugin, t *trial, h hearing) (former []loss.Answ
 		k.mu.Unlock()
 		return nil, true
 	}
+	t.noteHeard()
 	p.accept(h.accepted)
 	isNew := len(t.former) == 0
 	if k.needsNoTrial(p) || isNew && h.settled {
