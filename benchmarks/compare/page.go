@@ -31,9 +31,6 @@ const (
 	pageCrowds   = 3 // rounds of blocking/*, which are long, and whose memory hardly varies
 )
 
-// byCPUTime begins the cell that says how a contest's row was measured.
-const byCPUTime = "CPU time"
-
 // peersBegin stands before the ranking of the peers, which ends the conditions of a row.
 const peersBegin = "; peers: "
 
@@ -95,7 +92,7 @@ var (
 	rowLine  = regexp.MustCompile("^\\|.*\\| `([^`]+)` \\|$")
 	rowEnd   = regexp.MustCompile("( " + earlier + ")? (\\| `[^`]+` \\|)$")
 	runLine  = regexp.MustCompile("^Measured with `[^`]+`: ([^;]+)")
-	cpuRatio = regexp.MustCompile(`\| \*\*([\d.]+) ×\*\*.*\| ` + byCPUTime)
+	cpuRatio = regexp.MustCompile(`\| \*\*([\d.]+) ×\*\* \([^)]* µs`)
 )
 
 // leaveBehind marks all rows as those of an earlier run, and keeps the name of its machine.
@@ -139,7 +136,7 @@ func (p *page) write(run runSetting, outcomes []outcome) error {
 	}
 	var tables strings.Builder
 	for _, s := range p.sections {
-		fmt.Fprintf(&tables, "\n### %s\n\n| what is measured | result | conditions | method | figure |\n|---|---|---|---|---|\n", s.title)
+		fmt.Fprintf(&tables, "\n### %s\n\n| what is measured | result | conditions | figure |\n|---|---|---|---|\n", s.title)
 		for _, r := range s.rows {
 			if o, ok := measured[r.figure]; ok {
 				p.rows[r.figure] = r.line(o)
@@ -160,7 +157,7 @@ func (p *page) write(run runSetting, outcomes []outcome) error {
 	return errors.Join(errs...)
 }
 
-// cpuRatios returns the values of the rows that were measured by CPU time.
+// cpuRatios returns the ratios of the rows that compare microseconds. Of those, only CPU times have a bar.
 func (p *page) cpuRatios() map[string]float64 {
 	ratios := map[string]float64{}
 	for figure, line := range p.rows {
@@ -172,12 +169,12 @@ func (p *page) cpuRatios() map[string]float64 {
 }
 
 func (r row) unmeasured() string {
-	return fmt.Sprintf("| %s | not measured | %s | | `%s` |", r.what, r.conditions, r.figure)
+	return fmt.Sprintf("| %s | not measured | %s | `%s` |", r.what, r.conditions, r.figure)
 }
 
 // line returns the row with its value, and with what stands behind a ratio.
 func (r row) line(o outcome) string {
-	value, conditions, method := fmt.Sprintf("**%s %s**", rounded(o.value), r.unit), r.conditions, ""
+	value, conditions := fmt.Sprintf("**%s %s**", rounded(o.value), r.unit), r.conditions
 	switch {
 	case o.byCPU():
 		peer := o.fastestPeer()
@@ -186,7 +183,6 @@ func (r row) line(o outcome) string {
 			costs += "; " + o.beside
 		}
 		value += " (" + costs + ")"
-		method = byCPUTime + " "
 		if o.note != "" {
 			conditions += "; " + o.note
 		}
@@ -197,8 +193,7 @@ func (r row) line(o outcome) string {
 		value += " (" + o.beside + ")"
 	case len(o.sides) == 2:
 		rate := func(s side) string { return rounded(median(all(s.samples, func(s sample) float64 { return s.rate }))) }
-		value += fmt.Sprintf(" (%s against %s)", rate(o.sides[0]), rate(o.sides[1]))
-		method = "rates "
+		value += fmt.Sprintf(" (%s against %s a second)", rate(o.sides[0]), rate(o.sides[1]))
 		conditions += limit(o.result)
 	case r.unit == ofTheRule:
 		conditions += "; " + o.note
@@ -206,7 +201,7 @@ func (r row) line(o outcome) string {
 	if o.peers != "" {
 		conditions += peersBegin + o.peers
 	}
-	return fmt.Sprintf("| %s | %s | %s | %s| `%s` |", r.what, value, conditions, method, r.figure)
+	return fmt.Sprintf("| %s | %s | %s | `%s` |", r.what, value, conditions, r.figure)
 }
 
 // limit returns a further condition if a server had time to spare.

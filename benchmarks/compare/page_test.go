@@ -61,9 +61,9 @@ func contested(t *testing.T, name string, costs ...float64) outcome {
 
 func TestARunReplacesItsRowsAndKeepsTheOthers(t *testing.T) {
 	const (
-		byRates = "| old words | **1.78 ×** | old conditions | rates † | `hit/varnish` |\n"
-		byCPU   = "| a miss | **0.50 ×** (2 against 1 µs) | 1 KB | CPU time † | `miss/nginx` |\n"
-		gone    = "| a hit | **9 ×** | 1 KB | rates | `hit/nginx` |\n"
+		byRates = "| old words | **1.78 ×** (89 against 50 a second) | old conditions † | `hit/varnish` |\n"
+		byCPU   = "| a miss | **0.50 ×** (2 against 1 µs) | 1 KB † | `miss/nginx` |\n"
+		gone    = "| a hit | **9 ×** | 1 KB | `hit/nginx` |\n"
 	)
 	p, err := newPage(t, "head\n"+pageBegin+byRates+byCPU+gone+"Measured with `gone`: a machine; its settings\n"+pageEnd+"tail\n")
 	if err != nil {
@@ -86,10 +86,10 @@ func TestARunReplacesItsRowsAndKeepsTheOthers(t *testing.T) {
 	text := readFile(t, p.path)
 	for _, want := range []string{"head\n" + pageBegin, pageEnd + "tail\n", byRates, byCPU,
 		"Measured with `new`: another\n\n" + earlierNote + "a machine\n",
-		"| **2 ×** (10 against 20 µs) | 1 KB; fastest: side 3 | CPU time | `hit/nginx` |",
+		"| **2 ×** (10 against 20 µs) | 1 KB; fastest: side 3 | `hit/nginx` |",
 		"| **3 ×** (10 against 30 µs; 60 against 90 MiB) |",
-		"| **0.50 ×** (61 700 against 123 000) | one core; the load generator was the limit | rates | `load/wrk` |",
-		"| **1.50 KB** (1.5 against 0.5 KB) |", "of 3 instances; 144 of 288 MiB |", "| **0.12 s** | 50 000 entries", "| not measured | 1 KB | | `mirror/hit` |"} {
+		"| **0.50 ×** (61 700 against 123 000 a second) | one core; the load generator was the limit | `load/wrk` |",
+		"| **1.50 KB** (1.5 against 0.5 KB) |", "of 3 instances; 144 of 288 MiB |", "| **0.12 s** | 50 000 entries", "| not measured | 1 KB | `mirror/hit` |"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing in:\n%s", want, text)
 		}
@@ -111,7 +111,7 @@ func TestARunReplacesItsRowsAndKeepsTheOthers(t *testing.T) {
 }
 
 func TestRowsOfAnotherRunAreMarkedUntilTheyAreMeasuredAgain(t *testing.T) {
-	const rows = "| a miss | **2 ×** | 1 KB | CPU time | `miss/nginx` |\n| a start | **1 s** | cold | | `restart` |\n"
+	const rows = "| a miss | **2 ×** | 1 KB | `miss/nginx` |\n| a start | **1 s** | cold | `restart` |\n"
 	p, err := newPage(t, pageBegin+rows+"Measured with `old`: a machine\n"+pageEnd)
 	if err != nil {
 		t.Fatal(err)
@@ -127,7 +127,7 @@ func TestRowsOfAnotherRunAreMarkedUntilTheyAreMeasuredAgain(t *testing.T) {
 		return readFile(t, p.path)
 	}
 	text := measure(contested(t, "hit/nginx", 10, 10, 25, 20))
-	for _, want := range []string{"| CPU time † | `miss/nginx` |", "| cold | † | `restart` |", "| CPU time | `hit/nginx` |", earlierNote + "a machine\n"} {
+	for _, want := range []string{"| 1 KB † | `miss/nginx` |", "| cold † | `restart` |", "side 3 | `hit/nginx` |", earlierNote + "a machine\n"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing in:\n%s", want, text)
 		}
