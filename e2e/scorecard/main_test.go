@@ -119,7 +119,7 @@ func TestScorecard(t *testing.T) {
 		all.store.Save(t, isWholeRun() && registries.programs[1].version != "")
 	}
 	for _, tab := range tables {
-		publish(t, all.format(*tab), release)
+		publishWide(t, all.format(*tab), release)
 	}
 	if len(writes.rows) > 0 {
 		publish(t, all.format(writes), release)
@@ -131,51 +131,6 @@ func TestScorecard(t *testing.T) {
 		publish(t, all.formatAims(), release)
 	}
 	fmt.Printf("scorecard: %d rows have run, and %d are stored\n%s", len(all.tried), all.stored, summary)
-}
-
-// withoutRelease returns a table without the rows and the column of a release, because the manual
-// describes only this build. If no other program is left, the column of programs goes too.
-func withoutRelease(table, release string) string {
-	var rows [][]string
-	for line := range strings.Lines(table) {
-		if cells := strings.Split(line, "|"); strings.TrimSpace(cells[2]) != release {
-			rows = append(rows, cells)
-		}
-	}
-	needless := slices.Index(rows[0], " "+release+" ")
-	if !strings.Contains(table, "| "+nginx+" |") && rows[0][2] == " program " {
-		needless = 2
-	}
-	text := ""
-	for _, cells := range rows {
-		if needless >= 0 {
-			cells = slices.Delete(cells, needless, needless+1)
-		}
-		text += strings.Join(cells, "|")
-	}
-	return text
-}
-
-func TestThePageHasNoFigureOfTheRelease(t *testing.T) {
-	const head = "| user | program | reads |\n|---|---|--:|\n| pip | this build | 1 |\n"
-	for table, want := range map[string]string{
-		head + "| pip | 0.5 | 2 |\n":                                                          "| user | reads |\n|---|--:|\n| pip | 1 |\n",
-		head + "| pip | 0.5 | 2 |\n| pip | nginx | 3 |\n":                                     head + "| pip | nginx | 3 |\n",
-		"| figure | row | 0.5 | this build |\n|---|---|--:|--:|\n| calls | pip | 2 | 0.5 |\n": "| figure | row | this build |\n|---|---|--:|\n| calls | pip | 0.5 |\n",
-	} {
-		if got := withoutRelease(table, "0.5"); got != want {
-			t.Errorf("got\n%s\nwant\n%s", got, want)
-		}
-	}
-}
-
-// publish prints a table. After a whole run or with -page, it replaces the manual's table that begins with the same cell.
-func publish(t testing.TB, table, release string) {
-	fmt.Print("\n", table, "\n")
-	if !*writePage && !isWholeRun() {
-		return
-	}
-	suite.WriteTable(t, testkit.InRepository(t, "docs/reference/scorecard.md"), withoutRelease(table, release))
 }
 
 func chosenRows(t testing.TB, all []row) []row {
