@@ -16,13 +16,10 @@ import (
 var update = flag.Bool("update", false, "write the manual's tables of metrics")
 
 func TestTheManualHasEveryMetric(t *testing.T) {
-	rows := []string{metricRow(requestSeconds, "histogram", nil, requestHelp), metricRow(sampleSeconds, "histogram", nil, sampleHelp), metricRow(delaySeconds, "histogram", nil, delayHelp)}
+	const histogram = " A histogram."
+	rows := []string{metricRow(requestSeconds, nil, requestHelp+histogram), metricRow(sampleSeconds, nil, sampleHelp+histogram), metricRow(delaySeconds, nil, delayHelp+histogram)}
 	for _, f := range families() {
-		kind := "gauge"
-		if f.kind == counter {
-			kind = "counter"
-		}
-		rows = append(rows, metricRow(f.name, kind, f.labels, f.help))
+		rows = append(rows, metricRow(f.name, f.labels, f.help))
 	}
 	slices.Sort(rows)
 	text := ""
@@ -30,7 +27,7 @@ func TestTheManualHasEveryMetric(t *testing.T) {
 		{"Registries and feeds", "registry feed"}, {"Mirrors", "mirror"}, {"Cache", "cache"}, {"HTTP and DNS", "http dns"}, {"Clients of Nacos", "nacos"},
 		{"Cluster and leaves", "cluster gossip leaves parent"}, {"Disk", "store"}, {"Plugins", "plugins"}, {"Node", "node audit"},
 	} {
-		text += "\n## " + section.title + "\n\n| name | type | labels | meaning |\n|---|---|---|---|\n"
+		text += "\n## " + section.title + "\n\n| metric | meaning |\n|---|---|\n"
 		for part := range strings.FieldsSeq(section.parts) {
 			for _, row := range rows {
 				if strings.HasPrefix(row, "| `edgecache_"+part+"_") {
@@ -47,12 +44,11 @@ func TestTheManualHasEveryMetric(t *testing.T) {
 	testkit.Generated(t, "reference/metrics.md", "go test ./node -run Manual -update", text, *update)
 }
 
-func metricRow(name, kind string, labels []string, help string) string {
-	spans := ""
-	for _, label := range labels {
-		spans += "`" + label + "` "
+func metricRow(name string, labels []string, help string) string {
+	if len(labels) > 0 {
+		name += "{" + strings.Join(labels, ",") + "}"
 	}
-	return fmt.Sprintf("| `%s` | %s | %s| %s |\n", name, kind, spans, testkit.Prose(help))
+	return fmt.Sprintf("| `%s` | %s |\n", name, testkit.Prose(help))
 }
 
 func TestMetricNamesFollowTheRule(t *testing.T) {

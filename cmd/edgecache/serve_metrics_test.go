@@ -33,15 +33,16 @@ func TestAScrapeShowsEveryMetric(t *testing.T) {
 	if status != 200 {
 		t.Fatalf("metrics: %d %s", status, body)
 	}
-	for _, row := range testkit.ManualRows(t, "reference/metrics.md", "| name | type | labels | meaning |") {
-		name := strings.Trim(row[0], "`")
+	for _, row := range testkit.ManualRows(t, "reference/metrics.md", "| metric | meaning |") {
+		name, labels, _ := strings.Cut(strings.Trim(row[0], "`}"), "{")
+		label, _, _ := strings.Cut(labels, ",")
 		if !strings.Contains(body, "\n# TYPE "+name+" ") {
 			t.Errorf("%s is not in the scrape", name)
 		}
 		// A row that ends in a list after a colon gives the values of its first label. A route
 		// has no series until it is asked for.
-		if _, list, ok := strings.Cut(row[3], ": `"); ok && !strings.Contains(row[2], "`route`") {
-			testkit.SameWords(t, "of "+name+" the value", labelValues(body, name, testkit.CodeSpans(row[2])[0]), testkit.CodeSpans("`"+list))
+		if _, list, ok := strings.Cut(row[1], ": `"); ok && label != "route" {
+			testkit.SameWords(t, "of "+name+" the value", labelValues(body, name, label), testkit.CodeSpans("`"+list))
 		}
 	}
 	for _, path := range []string{"alerts.yaml", "board.json"} {
