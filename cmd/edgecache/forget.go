@@ -21,12 +21,10 @@ func forgetCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "forget NODE... | --failed",
 		Short: "Remove dead nodes or lost leaves, or make a node leave",
-		Long: "Remove dead nodes from the cluster, by their names or ids: nobody waits for them any more, and they do\n" +
-			"not count in majorities. They must be gone for good: one that comes back joins again.\n" +
-			"The node that is asked itself drains, leaves the cluster and ends, so name it last. The command waits until\n" +
-			"that node has handed its responses over, and exits with 6 if some are left behind. A node that lives on\n" +
-			"and does not want to go is expelled, see edgecache members expel.\n" +
-			"A name or id that no member has dismisses the lost leaves that have it, with the leaves that were behind them.",
+		Long: "Remove members that are gone for good, by name or ID, so that they no longer count towards the majority.\n" +
+			"If you name the node that you ask, name it last: it hands its responses over, leaves the cluster and ends.\n" +
+			"The command waits for that, and exits with 6 if responses are left behind.\n" +
+			"The name of a lost leaf dismisses it, with the leaves behind it. For a hostile node, use edgecache members expel.",
 		Example: "  edgecache forget edge-3 edge-4\n  edgecache forget --failed",
 		Args: func(_ *cobra.Command, args []string) error {
 			if failed == (len(args) > 0) {

@@ -107,9 +107,8 @@ func expelCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:   "expel NODE",
 		Short: "Throw a node out of the cluster, alive or not",
-		Long: "Throw a node out of the cluster, alive or not, by its name or id. The others talk to it no more\n" +
-			"and do not wait for it, and it is told no new key. Nobody new is let in with a key that it\n" +
-			"knows: so give the cluster another, and remove the old one:\n" +
+		Long: "Throw a node out of the cluster, alive or not, by its name or ID.\n" +
+			"No new node can join with a key that it knows, so change the cluster's key:\n" +
 			"  edgecache members expel NODE\n" +
 			"  edgecache keyring install FILE\n" +
 			"  edgecache keyring use FILE\n" +

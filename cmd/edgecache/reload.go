@@ -22,11 +22,10 @@ func reloadCommand(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "reload",
 		Short: "Make a running node read its configuration again",
-		Long: "Make a running node read its configuration again. It reads the file that it was started with, and applies all\n" +
-			"of it or nothing. If it refuses the file, the command prints the node's reasons and exits with 1.\n" +
-			"The command waits while the node compiles plugins.\n" +
-			"With --cluster, all members check and try their own files first. Then they switch one by one, and go back if one\n" +
-			"refuses, or if the failures of its plugins rise. The node runs that to its end, also if this command is interrupted.",
+		Long: "Make a running node read its configuration again, and apply all of it or nothing.\n" +
+			"The command waits while plugins compile, and exits with 1 if the node refuses the file.\n" +
+			"With --cluster, all members try their own files first. Then they switch one by one, and go back if one\n" +
+			"refuses, or if its plugins fail more often. Interrupting the command does not stop that.",
 		Example: "  edgecache reload --config /etc/edgecache/edgecache.yaml\n  edgecache reload --cluster --dry-run",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -31,27 +31,37 @@ import (
 
 var update = flag.Bool("update", false, "write the manual's page of commands")
 
-const flagTable = "\n| flag | default | meaning |\n|---|---|---|\n"
+const flagTable = "\n| flag | meaning |\n|---|---|\n"
 
 func TestTheManualHasEveryCommandAndFlag(t *testing.T) {
 	root, asking := rootCommand(&cli.Globals{}), &cobra.Command{}
 	(&cli.Globals{}).ClientFlags(asking)
-	index, sections := "\n## Commands\n\n| command | meaning |\n|---|---|\n", ""
-	for _, group := range append(root.Groups(), &cobra.Group{}) { // the last is for commands without a group
+	var commands []*cobra.Command
+	index := "\n## Commands\n\n"
+	for _, group := range append(root.Groups(), &cobra.Group{Title: "Other:"}) { // the last is for commands without a group
+		first := len(commands)
 		for _, top := range root.Commands() {
-			if top.GroupID != group.ID {
-				continue
-			}
-			for _, c := range withSubcommands(top) {
-				name := strings.TrimPrefix(c.CommandPath(), "edgecache ")
-				index += fmt.Sprintf("| [`%s`](#%s) | %s |\n", name, strings.ReplaceAll(name, " ", "-"), testkit.Prose(c.Short))
-				sections += "\n### " + name + "\n" + describe(c, asking.PersistentFlags())
+			if top.GroupID == group.ID {
+				commands = append(commands, withSubcommands(top)...)
 			}
 		}
+		index += "- " + group.Title + " " + linksTo(commands[first:]...) + "\n"
 	}
-	shared := "\n## Flags for asking a node\n" + flagTable
-	asking.PersistentFlags().VisitAll(func(f *pflag.Flag) { shared += flagRow(f) })
-	testkit.Generated(t, "reference/cli.md", "go test ./cmd/edgecache -run EveryCommand -update", index+shared+"\n## Each command\n"+sections, *update)
+	// Readers look for the flags of a node under serve, and not under check or doctor.
+	serve, _, err := root.Find([]string{"serve"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	page := commandPage{asking: asking.PersistentFlags(), homes: map[string]*cobra.Command{}}
+	serve.LocalFlags().VisitAll(func(f *pflag.Flag) { page.homes[flagRow(f)] = serve })
+
+	text := index + "\n## Flags for asking a node\n\nAll commands have these flags, except " + linksTo(slices.DeleteFunc(slices.Clone(commands), asksANode)...) + ".\n" + flagTable
+	page.asking.VisitAll(func(f *pflag.Flag) { text += flagRow(f) })
+	text += "\n## Each command\n"
+	for _, c := range commands {
+		text += page.section(c)
+	}
+	testkit.Generated(t, "reference/cli.md", "go test ./cmd/edgecache -run EveryCommand -update", text, *update)
 }
 
 // groups are commands that only print their help, and have subcommands.
@@ -70,35 +80,67 @@ func withSubcommands(c *cobra.Command) (all []*cobra.Command) {
 	return all
 }
 
-// describe returns what --help says of a command. It links to the shared flags if the command has them.
-func describe(c *cobra.Command, shared *pflag.FlagSet) string {
-	rows, asks := "", c.Flag("address") != nil
-	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		same := shared.Lookup(f.Name)
-		if isShared := asks && same != nil && same.Usage == f.Usage; !isShared && !f.Hidden {
-			rows += flagRow(f)
-		}
-	})
-	text := "\n`" + strings.TrimSuffix(c.UseLine(), " [flags]") + "`"
-	if asks {
-		text += " [asks a node](#flags-for-asking-a-node)."
+func asksANode(c *cobra.Command) bool { return c.Flag("address") != nil }
+
+func commandName(c *cobra.Command) string { return strings.TrimPrefix(c.CommandPath(), "edgecache ") }
+
+func linksTo(commands ...*cobra.Command) string {
+	var links []string
+	for _, c := range commands {
+		links = append(links, fmt.Sprintf("[`%s`](#%s)", commandName(c), strings.ReplaceAll(commandName(c), " ", "-")))
 	}
-	text += "\n\n" + testkit.Prose(cmp.Or(c.Long, c.Short+".")) + "\n"
+	return strings.Join(links, ", ")
+}
+
+// A commandPage explains a group of flags once, and links to that place from other commands.
+type commandPage struct {
+	asking *pflag.FlagSet            // the flags of all commands that ask a node
+	homes  map[string]*cobra.Command // for a flag's row, the command whose table has it
+}
+
+// section returns what --help says of a command.
+func (p commandPage) section(c *cobra.Command) string {
+	var flags []*pflag.Flag
+	borrowed := map[*cobra.Command][]string{}
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if same := p.asking.Lookup(f.Name); f.Hidden || asksANode(c) && same != nil && same.Usage == f.Usage {
+			return
+		}
+		flags = append(flags, f)
+		home := cmp.Or(p.homes[flagRow(f)], c)
+		p.homes[flagRow(f)] = home
+		borrowed[home] = append(borrowed[home], "`--"+f.Name+"`")
+	})
+	rows, links := "", ""
+	for _, f := range flags {
+		home := p.homes[flagRow(f)]
+		if names := borrowed[home]; home == c || len(names) < 3 { // a link would cost the reader more than two rows
+			rows += flagRow(f)
+		} else if names[0] == "`--"+f.Name+"`" {
+			links += "\nAs in " + linksTo(home) + ": " + strings.Join(names, ", ") + ".\n"
+		}
+	}
+
+	text := "\n### " + commandName(c) + "\n\n"
+	if usage := strings.TrimSuffix(c.UseLine(), " [flags]"); usage != c.CommandPath() {
+		text += "`" + usage + "`\n\n"
+	}
+	text += testkit.Prose(cmp.Or(c.Long, c.Short+".")) + "\n"
 	if rows != "" {
 		text += flagTable + rows
 	}
-	return text
+	return text + links
 }
 
 func flagRow(f *pflag.Flag) string {
-	names, value := "`--"+f.Name+"`", ""
+	names, meaning := "`--"+f.Name+"`", testkit.Prose(f.Usage)
 	if f.Shorthand != "" {
 		names += " `-" + f.Shorthand + "`"
 	}
 	if !slices.Contains([]string{"", "[]", "{}", "false", "0", "0s"}, f.DefValue) {
-		value = "`" + strings.Replace(strings.Trim(f.DefValue, "[]"), "m0s", "m", 1) + "` "
+		meaning += " (default `" + strings.Replace(strings.Trim(f.DefValue, "[]"), "m0s", "m", 1) + "`)"
 	}
-	return fmt.Sprintf("| %s | %s| %s |\n", names, value, testkit.Prose(f.Usage))
+	return fmt.Sprintf("| %s | %s |\n", names, meaning)
 }
 
 // namedCommand matches a command in a sentence or a table. Those in blocks are run by e2e/manual_test.go.

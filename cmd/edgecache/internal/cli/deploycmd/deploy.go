@@ -32,8 +32,7 @@ func Command(g *cli.Globals) *cobra.Command {
 		Short: "Try a new version of a managed plugin on all members, and switch them one by one",
 		Long: "Try a new version of a managed plugin on all members, and show how their answers would differ. Then switch the\n" +
 			"nodes one by one, and go back if failures rise. SOURCE is a signed module: a file, its folder, oci://… or https://….\n" +
-			"A module that is out of date is refused: edgecache plugin build comes first.\n" +
-			"The node runs the rollout to its end, also if this command is interrupted.",
+			"An outdated module is refused. Interrupting the command does not stop the rollout.",
 		Example: "  edgecache plugin deploy zone zone.wasm --dry-run\n  edgecache plugin deploy shop oci://registry.example.com/shop:1.4 --yes --max-loss 10%",
 		Args:    term.Args(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -22,9 +22,8 @@ func ListCommand(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List the plugins that a node runs, or those built into this program",
-		Long: "List the plugins that a node runs, with the share of calls that have failed in the running version. In a fleet,\n" +
-			"also list the versions on all members and leaves. With --builtin, list those that a configuration can run with\n" +
-			"`plugin: builtin:NAME`. Their first language is that of the built-in module.",
+		Long: "List a node's plugins with their share of failed calls, and the versions on all members and leaves.\n" +
+			"With --builtin, list those for `plugin: builtin:NAME`. The first language is that of the built-in module.",
 		Example: "  edgecache plugin list\n  edgecache plugin list --builtin -o json",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -31,11 +31,10 @@ func Command(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "init HOST…",
 		Short: "Write the configuration, key, certificates and tokens of a secure cluster",
-		Long: "Write a folder for each host, with its configuration, the cluster key, certificates and tokens. Copy each folder\n" +
-			"to its host, and start the node. A HOST is the name or the IP address by which others reach the machine.\n" +
-			"The folder " + setup.OperatorFolder + " has the CA's key, and stays with you. In it, " + setup.PrometheusFolder + " has a token, a scrape job and alerts for Prometheus.\n" +
-			"Run init again to add hosts; it never overwrites a folder.\n" +
-			"Later nodes get the tokens and the addresses that the members have by then, so init asks them.",
+		Long: "Write a folder for each host, with its configuration, the cluster key, certificates and tokens.\n" +
+			"HOST is the name or IP address by which others reach the machine. Keep the folder " + setup.OperatorFolder + " private,\n" +
+			"except for " + setup.PrometheusFolder + " in it, which has a token, a scrape job and alerts.\n" +
+			"Run init again to add hosts. It asks the members for their tokens and addresses, and overwrites no folder.",
 		Example: "  edgecache init edge-1.example.com edge-2.example.com edge-3.example.com --shared registries.yaml\n" +
 			"  edgecache init 127.0.0.2 127.0.0.3 127.0.0.4     # try it on this machine\n" +
 			"  edgecache init edge-4.example.com                # add a member\n" +

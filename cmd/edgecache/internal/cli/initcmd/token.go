@@ -39,8 +39,8 @@ func newTokenCommand(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "new NAME",
 		Short: "Make a token, and print it with its entry for the configuration",
-		Long: "Make a token, and print it with its entry for the configuration. The entry has only a hash, so nobody can show\n" +
-			"the token again. Add the entry to http.tokens or admin.tokens on each node, and run edgecache reload.",
+		Long: "Make a token, and print it with its entry for the configuration. The entry has only the token's hash.\n" +
+			"Add it to http.tokens or admin.tokens on each node, and reload.",
 		Example: "  edgecache token new ci --scope invalidate --registry consul\n" +
 			"  edgecache token new team-a --read 'consul/team-a/*' --save team-a.token --config edgecache.yaml",
 		Args: term.Args(func(_ *cobra.Command, args []string) error {

@@ -33,10 +33,9 @@ func rotateTokenCommand(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rotate NAME",
 		Short: "Replace a token on all members, and on the leaves that use it",
-		Long: "Make a successor with the same rights. All members accept it beside the old token, and hand it to each leaf that\n" +
-			"comes with the old one. --finish ends the old token, and updates the folders of init. Both steps may be repeated,\n" +
-			"and also go to the parents of sites whose folders have the token.\n" +
-			"Whoever has the old token gets the new one too, so revoke a token that was stolen.",
+		Long: "Replace a token on all members, and on the parents of sites whose folders have it. Both tokens are valid\n" +
+			"until --finish, which also updates the folders of init. Both steps may be repeated.\n" +
+			"Each leaf with the old token gets the new one, and so does a thief, so revoke a stolen token instead.",
 		Example: "  edgecache token rotate leaf\n  edgecache token status leaf\n  edgecache token rotate leaf --finish",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if f.step.Force && !f.finish {
@@ -86,8 +85,8 @@ func revokeTokenCommand(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "revoke NAME",
 		Short: "End a token on all members, for good",
-		Long: "End the token of this name and its successors on both ports of all members, for good. Members that are down or\n" +
-			"set up again learn it from the others. The command also goes to the parents of sites whose folders have the token.",
+		Long: "Revoke a token and its successors for good, on all members, and on the parents of sites whose folders have it.\n" +
+			"Members that are down learn that when they return.",
 		Example: "  edgecache token revoke ci",
 		Args:    oneToken,
 		RunE:    func(cmd *cobra.Command, args []string) error { return changeToken(g, cmd, args[0], f) },

@@ -84,11 +84,10 @@ func pluginBuildCommand(std streams, version string) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "build [DIR]",
 		Short: "Build the plugin in a directory with its language's toolchain",
-		Long: "Build the plugin in a directory, or the current one: one source file of Rust, C or AssemblyScript, or a Go package, becomes\n" +
-			"a module of the same name (of Go: of the file that has a manifest). With a Cargo.toml in it Cargo builds it, with its\n" +
-			"crates. The command is printed. A Worker's project, or a script that is in TypeScript or imports, is bundled to NAME.bundle.js.\n" +
-			"The manifest is copied into the module, so that a node needs only that file. So is a hash of each source, by which test, bench\n" +
-			"and record know when to build again, and sign, push and deploy refuse a module that is out of date.",
+		Long: "Build the plugin in a directory, by default the current one. A source file of Rust, C or AssemblyScript, a Cargo project\n" +
+			"or a Go package becomes a module, named like the source file (in Go, the one with a manifest).\n" +
+			"A Worker's project, or a script with TypeScript or imports, is bundled to NAME.bundle.js.\n" +
+			"The module contains its manifest, and hashes of its sources, by which other commands see that it is outdated.",
 		Example: "  edgecache plugin build mine\n" +
 			"  edgecache plugin build mine -o /tmp/mine.wasm",
 		Args: term.Args(cobra.MaximumNArgs(1)),

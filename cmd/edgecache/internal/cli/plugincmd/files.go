@@ -48,16 +48,16 @@ func (p *pluginFiles) flags(c *cobra.Command, tests bool) {
 }
 
 // defaultModule is part of the help of commands that take a module.
-const defaultModule = "The module may be a directory with one in it; that is the current one if none is named."
+const defaultModule = "MODULE may be a directory, by default the current one."
 
 // builtFirst and neverBuilt continue defaultModule for the commands that run a module, and for those that ship one.
 const (
-	builtFirst = "\nA module that is missing or out of date is built first."
-	neverBuilt = "\nA module that is out of date is refused: edgecache plugin build comes first."
+	builtFirst = "\nA missing or outdated module is built first."
+	neverBuilt = "\nAn outdated module is refused, so run edgecache plugin build first."
 )
 
 // orBuiltin continues defaultModule for the commands that only read a module.
-const orBuiltin = "\nbuiltin:NAME is a plugin in this program. oci://HOST/NAME:TAG and https://… are downloaded."
+const orBuiltin = "\nMODULE may also be builtin:NAME, oci://HOST/NAME:TAG or https://…."
 
 // hereOr returns the argument of a command, or the current directory.
 func hereOr(args []string) string {

@@ -53,8 +53,8 @@ func pluginNewCommand(std streams, version string) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "new [NAME]",
 		Short: "Begin a plugin: a folder with its source, manifest, tests and kit",
-		Long: "Begin a plugin: a folder with its source, manifest, tests and kit. With --from it is a copy of a built-in plugin,\n" +
-			"which also gives the name and the language, unless you do.",
+		Long: "Begin a plugin: a folder with its source, manifest, tests and kit.\n" +
+			"With --from, the name and the language default to the original's.",
 		Example: "  edgecache plugin new mine --lang js\n" +
 			"  edgecache plugin new join --kind handler --lang js\n" +
 			"  edgecache plugin new shop --kind adapter --lang rust\n" +

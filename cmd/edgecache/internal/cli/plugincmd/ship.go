@@ -22,8 +22,8 @@ func pluginPushCommand(std streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "push [MODULE.wasm] oci://HOST/NAME:TAG",
 		Short: "Put a plugin into an OCI registry",
-		Long: "Put a module with its manifest and signature into an OCI registry, and print the reference with its digest, which a\n" +
-			"configuration takes as plugin. The same files give the same digest.\n" + defaultModule + neverBuilt,
+		Long: "Push a module with its manifest and signature to an OCI registry, and print its reference for the configuration.\n" +
+			"The same files give the same digest.\n" + defaultModule + neverBuilt,
 		Example: "  edgecache plugin push mine oci://registry.example.com/plugins/mine:1.0.0",
 		Args:    term.Args(cobra.RangeArgs(1, 2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -58,8 +58,8 @@ func pluginPullCommand(std streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "pull SOURCE",
 		Short: "Download a plugin from an OCI registry or a URL",
-		Long: "Download a module with its manifest and signature from oci://HOST/NAME:TAG or https://…. The files get the name of the\n" +
-			"plugin, and never replace other ones. A node needs no pull, because it downloads by itself.",
+		Long: "Download a module with its manifest and signature from oci://HOST/NAME:TAG or https://….\n" +
+			"No file is overwritten. Nodes download plugins by themselves.",
 		Example: "  edgecache plugin pull oci://registry.example.com/plugins/mine:1.0.0 --dir plugins",
 		Args:    term.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -26,7 +26,7 @@ func pluginKeygenCommand(std streams) *cobra.Command {
 	return &cobra.Command{
 		Use:     "keygen FILE",
 		Short:   "Make a key that signs plugins",
-		Long:    "Make a private key that signs plugins, in a new file that only you can read, and tell what nodes need to know of it.",
+		Long:    "Make a private key that signs plugins, and print what nodes need to trust it.",
 		Example: "  edgecache plugin keygen plugins.key",
 		Args:    term.Args(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -50,8 +50,8 @@ func pluginSignCommand(std streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "sign [MODULE.wasm] --key FILE",
 		Short: "Sign a plugin, so that nodes know whose it is",
-		Long: "Write the signature of a plugin beside it, by an ed25519 key that plugin keygen or openssl genpkey made. The signature covers\n" +
-			"the module and its manifest. " + defaultModule + neverBuilt,
+		Long: "Sign a module and its manifest with an ed25519 key from plugin keygen or openssl genpkey,\n" +
+			"and write the signature beside it. " + defaultModule + neverBuilt,
 		Example: "  edgecache plugin sign mine --key plugins.key",
 		Args:    term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -26,8 +26,8 @@ func pluginUpdateCommand(std streams, version string) *cobra.Command {
 		Use:        "update [DIR]",
 		SuggestFor: []string{"upgrade"},
 		Short:      "Replace a plugin's copy of the kit with that of this program",
-		Long: "Replace the copy of the kit in a plugin's folder, or the current one, with that of this program. Your own files stay\n" +
-			"as they are. If you have edited a file that the new kit changes, or the folder's kit is newer, nothing changes.",
+		Long: "Update the kit in a plugin's folder, by default the current one, and keep your own files.\n" +
+			"Nothing changes if your edits of the kit would be lost, or if the folder's kit is newer.",
 		Example: "  edgecache plugin update mine",
 		Args:    term.Args(cobra.MaximumNArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
