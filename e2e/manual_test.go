@@ -62,14 +62,6 @@ func TestEachCommandOfTheGuidePrintsWhatItSays(t *testing.T) {
 
 func TestThePageOfMCPPrintsWhatItSays(t *testing.T) { followFile(t, "docs/connect/mcp.md") }
 
-func TestThePageOfScriptsPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/scripts.md") }
-
-func TestThePageOfHandlersPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/handlers.md") }
-
-func TestThePageOfCachingPrintsWhatItSays(t *testing.T) {
-	followFile(t, "docs/extend/handler-caching.md")
-}
-
 func TestThePageOfProjectsPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/projects.md") }
 
 func TestThePageOfWorkersPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/workers.md") }

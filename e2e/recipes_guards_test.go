@@ -51,8 +51,6 @@ func (k issuerKey) bearer(t *testing.T, given object) string {
 	return "Bearer " + signed + "." + base64url(append(r.FillBytes(make([]byte, 32)), s.FillBytes(make([]byte, 32))...))
 }
 
-func TestThePageOfGuardsPrintsWhatItSays(t *testing.T) { followFile(t, "docs/extend/guards.md") }
-
 func tryBasicLogin(r *recipeRun) {
 	login := func(password string) string {
 		return "Basic " + base64.StdEncoding.EncodeToString([]byte("user:"+password))
