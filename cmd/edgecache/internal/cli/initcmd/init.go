@@ -32,8 +32,8 @@ func Command(g *cli.Globals) *cobra.Command {
 		Use:   "init HOST…",
 		Short: "Write the configuration, key, certificates and tokens of a secure cluster",
 		Long: "Write a folder for each host, with its configuration, the cluster key, certificates and tokens.\n" +
-			"HOST is the name or IP address by which others reach the machine. Keep the folder " + setup.OperatorFolder + " private,\n" +
-			"except for " + setup.PrometheusFolder + " in it, which has a token, a scrape job and alerts.\n" +
+			"HOST is the name or IP address by which others reach the machine. The folder " + setup.OperatorFolder + " has the CA's key,\n" +
+			"so keep it private, except for " + setup.PrometheusFolder + " in it, which has a token, a scrape job and alerts.\n" +
 			"Run init again to add hosts. It asks the members for their tokens and addresses, and overwrites no folder.",
 		Example: "  edgecache init edge-1.example.com edge-2.example.com edge-3.example.com --shared registries.yaml\n" +
 			"  edgecache init 127.0.0.2 127.0.0.3 127.0.0.4     # try it on this machine\n" +

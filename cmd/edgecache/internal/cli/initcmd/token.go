@@ -39,7 +39,7 @@ func newTokenCommand(g *cli.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "new NAME",
 		Short: "Make a token, and print it with its entry for the configuration",
-		Long: "Make a token, and print it with its entry for the configuration. The entry has only the token's hash.\n" +
+		Long: "Make a token, and print it with its entry for the configuration. The entry has only a hash, so save the token.\n" +
 			"Add it to http.tokens or admin.tokens on each node, and reload.",
 		Example: "  edgecache token new ci --scope invalidate --registry consul\n" +
 			"  edgecache token new team-a --read 'consul/team-a/*' --save team-a.token --config edgecache.yaml",

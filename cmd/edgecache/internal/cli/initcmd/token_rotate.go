@@ -34,7 +34,7 @@ func rotateTokenCommand(g *cli.Globals) *cobra.Command {
 		Use:   "rotate NAME",
 		Short: "Replace a token on all members, and on the leaves that use it",
 		Long: "Replace a token on all members, and on the parents of sites whose folders have it. Both tokens are valid\n" +
-			"until --finish, which also updates the folders of init. Both steps may be repeated.\n" +
+			"until --finish, which also updates the folders of init. The rights stay the same. Both steps may be repeated.\n" +
 			"Each leaf with the old token gets the new one, and so does a thief, so revoke a stolen token instead.",
 		Example: "  edgecache token rotate leaf\n  edgecache token status leaf\n  edgecache token rotate leaf --finish",
 		Args: func(cmd *cobra.Command, args []string) error {

@@ -26,7 +26,7 @@ func pluginKeygenCommand(std streams) *cobra.Command {
 	return &cobra.Command{
 		Use:     "keygen FILE",
 		Short:   "Make a key that signs plugins",
-		Long:    "Make a private key that signs plugins, and print what nodes need to trust it.",
+		Long:    "Make a private key that signs plugins, in a new file that only you can read. Print what nodes need to trust it.",
 		Example: "  edgecache plugin keygen plugins.key",
 		Args:    term.Args(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
