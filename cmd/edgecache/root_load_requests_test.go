@@ -100,7 +100,7 @@ func TestALoadTestSendsWhatItIsGiven(t *testing.T) {
 		{[]string{s.URL, "--requests", log}, "GET /a; GET /absent", ""},
 		{[]string{s.URL, "--requests", log, "--writes", "--speed", "100000"}, "DELETE /a; GET /a; GET /absent", ""},
 	} {
-		code, _, errs := command(t, s.URL, append([]string{"load", "--once", "--fail", "unanswered>0", "--timeout", testkit.Patience.String()}, tc.args...)...)
+		code, _, errs := command(t, s.URL, append([]string{"load", "--once", "--fail", "unanswered>0", "--fail", "rate<0", "--timeout", testkit.Patience.String()}, tc.args...)...)
 		if got, there := s.take(), other.take(); code != cli.ExitDone || got != tc.want || there != tc.other {
 			t.Errorf("load %q = %d %s; sent %q and %q", tc.args, code, errs, got, there)
 		}
@@ -127,6 +127,9 @@ func TestFailuresFailACheck(t *testing.T) {
 		if code, _, errs := command(t, s.URL, "load", s.URL+"/absent", "--once", "--fail", limit); code != want {
 			t.Errorf("--fail %s = %d %s", limit, code, errs)
 		}
+	}
+	if code, _, errs := command(t, s.URL, "load", s.URL, "--requests", loadFile(t, "/a\n/b c\n"), "--fail", "failed>0"); code != cli.ExitMissed || !strings.Contains(errs, "line 2") {
+		t.Errorf("a list with an unreadable line = %d %s", code, errs)
 	}
 	code, out, errs := command(t, s.URL, "load", s.URL+"/absent", "--within", "1h", "--rate", "2", "--for", "10ms")
 	if code != cli.ExitMissed || !strings.Contains(errs, "no rate held") || !strings.Contains(out, "TOO HIGH") {

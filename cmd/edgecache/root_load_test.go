@@ -24,7 +24,7 @@ func TestALoadTestOfEachKindAgainstARealNode(t *testing.T) {
 	dir := t.TempDir()
 	saved, drawn := filepath.Join(dir, "result.json"), filepath.Join(dir, "plot.svg")
 	code, out, errs := command(t, admin, "load", "--for", "300ms", "--rate", "400", "--connections", "8", "--mix", "lookup=2,batch=1,watch=1",
-		"--invalidate", "50/s", "--fail", "failed>0", "--fail", "unanswered>0", "--save", saved, "--svg", drawn)
+		"--invalidate", "50/s", "--fail", "failed>0", "--fail", "unanswered>0", "--fail", "rate<0", "--save", saved, "--svg", drawn)
 	if code != cli.ExitDone {
 		t.Fatalf("load = %d %s\n%s", code, errs, out)
 	}
@@ -62,7 +62,7 @@ func TestALoadTestOfSeveralNodesHasRowsForEach(t *testing.T) {
 	admin, _ := realNode(t)
 	other := strings.Replace(admin, "http://127.0.0.1", "localhost", 1)
 	code, out, errs := command(t, admin, "load", "--data", admin, "--data", other, "--for", "200ms", "--rate", "100", "--invalidate", "20",
-		"--timeout", testkit.Patience.String(), "--fail", "failed>0", "--fail", "propagation.missed>0")
+		"--timeout", testkit.Patience.String(), "--fail", "failed>0", "--fail", "rate<0", "--fail", "propagation.missed>0")
 	if code != cli.ExitDone || !regexp.MustCompile(`all nodes +2 +0 `).MatchString(out) || strings.Count(out, "\n"+admin+" ") != 2 || strings.Count(out, "\nhttp://"+other+" ") != 2 {
 		t.Errorf("load = %d %s\n%s", code, errs, out)
 	}
@@ -112,7 +112,7 @@ func TestTheTokenGoesToTheNodeAlone(t *testing.T) {
 	testkit.WriteFile(t, authority, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: node.Certificate().Raw})))
 	t.Setenv("EDGECACHE_TOKEN", "secret")
 	for _, more := range [][]string{nil, {"--url", node.URL + "/other/{name}"}} {
-		if code, _, errs := command(t, node.URL, append([]string{"load", "--for", "20ms", "--rate", "100", "--ca", authority, "--fail", "failed>0"}, more...)...); code != cli.ExitDone {
+		if code, _, errs := command(t, node.URL, append([]string{"load", "--for", "20ms", "--rate", "100", "--ca", authority, "--fail", "failed>0", "--fail", "rate<0"}, more...)...); code != cli.ExitDone {
 			t.Fatalf("load %q = %d %s", more, code, errs)
 		}
 	}

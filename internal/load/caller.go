@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -21,6 +22,9 @@ type caller struct {
 	spare    bool   // it connects only once all others are busy
 
 	unreached error // why it had no connection at the start
+
+	// awaited is due plus 1 while a read is under way, and else 0. The recorder reads it.
+	awaited atomic.Int64
 
 	item                  // the request under way
 	due     time.Duration // its latency counts from here
@@ -40,6 +44,17 @@ func (c *caller) begin(it item, due, now time.Duration) {
 	c.answer.reset(c.kind == Batch || c.kind == Watch)
 	c.answer.bodiless = c.schedule.plan.methodOf(it) == "HEAD"
 	c.scanned = 0
+	if c.kind != Invalidate {
+		c.awaited.Store(int64(due) + 1)
+	}
+}
+
+// waiting returns how long ago the read under way was due, or 0. Any goroutine may call it.
+func (c *caller) waiting(now time.Duration) time.Duration {
+	if awaited := c.awaited.Load(); awaited > 0 {
+		return max(0, now-time.Duration(awaited-1))
+	}
+	return 0
 }
 
 func (c *caller) example() example {
@@ -126,14 +141,14 @@ func (c *caller) finish(now time.Duration) {
 	c.ended(now, a)
 }
 
-// fail counts a request without a complete answer.
+// fail counts a request without a complete answer. Its latency is at least the timeout,
+// since a server must not improve its percentiles by dropping requests.
 func (c *caller) fail(now time.Duration, err error) {
 	why := reasonOf(err)
 	c.count(c.kind, func(t *tally) {
-		if why == timedOut { // a server that never answers must not look quick
-			t.took(now-c.due, 1)
-			c.countWait(t)
-		}
+		t.took(max(now-c.due, c.schedule.timeout), 1)
+		t.lost++
+		c.countWait(t)
 		t.fail(why, 1, c.example())
 	})
 	c.ended(now, nil)
@@ -150,13 +165,17 @@ func (c *caller) countWait(t *tally) {
 // ended notes the end of a request. a is nil if it failed.
 func (c *caller) ended(now time.Duration, a *answer) {
 	c.free = now
+	c.awaited.Store(0)
 	if p := c.schedule.plan; p.replay != nil {
 		p.replay.count(c.item.request, p.methodOf(c.item), a)
 	}
 }
 
 // abandon counts the request under way, now that the test ends.
-func (c *caller) abandon(now time.Duration) { c.unanswered(c.kind, now-c.due, 1) }
+func (c *caller) abandon(now time.Duration) {
+	c.awaited.Store(0)
+	c.unanswered(c.kind, now-c.due, 1)
+}
 
 func (c *caller) unanswered(k Kind, waited time.Duration, n int64) {
 	c.count(k, func(t *tally) {

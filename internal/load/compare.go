@@ -26,13 +26,15 @@ const (
 	chance = 0.01
 	// grossFactor is a rise of the median latency that even a short test shows.
 	grossFactor = 10
+	// leastStallMS is longer than the pauses that a busy machine causes by itself.
+	leastStallMS = 100
 )
 
 // Compare compares the periods of two results. A figure has changed if the
 // medians differ by 5 %, and if by the test of Mann and Whitney such a
-// difference comes by chance in less than 1 % of the cases. The last verdict is on
-// the percentage of failed requests. If that is worse nothing is better, because
-// errors are often quick.
+// difference comes by chance in less than 1 % of the cases. The last two verdicts are on
+// the percentage of failed requests and on stalls. If more have failed nothing is better,
+// because errors are often quick.
 func Compare(old, now *Result) []Verdict {
 	figures := []struct {
 		name string
@@ -44,7 +46,7 @@ func Compare(old, now *Result) []Verdict {
 		{"rate", func(p Period) float64 { return p.PerSecond }, 1},
 	}
 	var verdicts []Verdict
-	failed := compareFailures(&old.All, &now.All)
+	failed := compareFailures(old, now)
 	for _, f := range figures {
 		a, b := values(old.steady(), f.of), values(now.steady(), f.of)
 		v := Verdict{Figure: f.name, Old: middle(a), New: middle(b), Change: "same"}
@@ -52,36 +54,70 @@ func Compare(old, now *Result) []Verdict {
 		case len(a) > 0 && len(b) > 0 && math.Abs(v.New-v.Old) <= leastChange*v.Old:
 		case f.name == "p50" && v.Old > 0 && v.New > grossFactor*v.Old:
 			v.Change = "worse"
-		case TooShort(old, now) || byChance(a, b) >= chance:
+		case min(len(a), len(b)) < leastPeriods || byChance(a, b) >= chance:
 			v.Change = "unclear"
 		case (v.New-v.Old)*f.sign < 0:
 			v.Change = "worse"
-		case failed.New > failed.Old && failed.Change != "same":
-			v.Change = "unclear"
 		default:
 			v.Change = "better"
 		}
 		verdicts = append(verdicts, v)
 	}
-	return append(verdicts, failed)
+	verdicts = append(verdicts, failed, compareStalls(old, now))
+	for i, v := range verdicts {
+		if v.Change == "better" && failed.New > failed.Old && failed.Change != "same" {
+			verdicts[i].Change = "unclear"
+		}
+	}
+	return verdicts
+}
+
+// compareStalls finds what medians hide: a server that stands still in less than half of the periods.
+func compareStalls(old, now *Result) Verdict {
+	v := Verdict{Figure: "stall", Old: old.stall(), New: now.stall(), Change: "same"}
+	switch {
+	case v.New > max(leastStallMS, grossFactor*v.Old):
+		v.Change = "worse"
+	case v.Old > max(leastStallMS, grossFactor*v.New):
+		v.Change = "better"
+	}
+	return v
+}
+
+// stall returns the delay in the second worst period, so that one hiccup decides nothing. Without a rate,
+// a stall delays too few requests to show in a percentile, so the wait of the oldest request counts too.
+func (r *Result) stall() float64 {
+	delays := values(r.steady(), func(p Period) float64 { return max(p.P99, p.Waiting) })
+	if len(delays) == 0 {
+		return 0
+	}
+	slices.Sort(delays)
+	return delays[max(0, len(delays)-2)]
 }
 
 // compareFailures uses the z-test of two proportions. Where no request failed
 // before, one failure is worse.
-func compareFailures(old, now *Figures) Verdict {
-	a, b := float64(max(1, old.Count)), float64(max(1, now.Count))
-	v := Verdict{Figure: "failed", Old: 100 * float64(old.Failed) / a, New: 100 * float64(now.Failed) / b, Change: "worse"}
-	both := float64(old.Failed+now.Failed) / (a + b)
+func compareFailures(old, now *Result) Verdict {
+	failedBefore, a := old.failures()
+	failedNow, b := now.failures()
+	v := Verdict{Figure: "failed", Old: 100 * failedBefore / a, New: 100 * failedNow / b, Change: "worse"}
+	both := (failedBefore + failedNow) / (a + b)
 	z := math.Abs(v.New-v.Old) / 100 / math.Sqrt(both*(1-both)*(1/a+1/b))
 	switch {
 	case math.Abs(v.New-v.Old) <= leastChange*v.Old:
 		v.Change = "same"
-	case old.Failed > 0 && math.Erfc(z/math.Sqrt2) >= chance:
+	case failedBefore > 0 && math.Erfc(z/math.Sqrt2) >= chance:
 		v.Change = "unclear"
 	case v.New < v.Old:
 		v.Change = "better"
 	}
 	return v
+}
+
+// failures returns how many requests have failed or got no answer, and how many were due, at least 1.
+func (r *Result) failures() (failed, due float64) {
+	unanswered := float64(r.Unanswered)
+	return float64(r.All.Failed) + unanswered, max(1, float64(r.All.Count)+unanswered)
 }
 
 // Differences returns what was set differently in two results, because their
@@ -127,10 +163,13 @@ func (r *Result) steady() []Period {
 	return periods[min(1, max(len(periods)-1, 0)):]
 }
 
+// values leaves out the periods in which no request was under way, as at a low rate.
 func values(periods []Period, of func(Period) float64) []float64 {
 	var list []float64
 	for _, p := range periods {
-		list = append(list, of(p))
+		if p.P50 > 0 {
+			list = append(list, of(p))
+		}
 	}
 	return list
 }

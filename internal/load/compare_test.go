@@ -40,6 +40,41 @@ func TestAVerdictNeedsMoreThanChance(t *testing.T) {
 	}
 }
 
+func TestAStallInFewPeriodsIsWorse(t *testing.T) {
+	before, unpaced := result(5, 6, 5, 6, 900, 6, 5, 6), result(5, 6, 5, 6, 5, 6, 5, 6)
+	unpaced.Periods[2].Waiting, unpaced.Periods[6].Waiting = 700, 800
+	for _, tc := range []struct {
+		now  *load.Result
+		want string
+	}{
+		{result(5, 800, 5, 6, 5, 700, 5, 6), "worse"}, {unpaced, "worse"}, {result(5, 800, 5, 6, 5, 6, 5, 6), "same"}, {result(5, 80, 5, 6, 5, 70, 5, 6), "same"},
+	} {
+		if v := load.Compare(before, tc.now); v[1].Change != "same" || v[4].Change != tc.want {
+			t.Errorf("%+v, want a stall that is %s", v, tc.want)
+		}
+	}
+}
+
+func TestPeriodsWithoutARequestHaveNoLatency(t *testing.T) {
+	sparse := func(ms float64) *load.Result {
+		r := &load.Result{}
+		for range 6 {
+			r.Periods = append(r.Periods, load.Period{}, load.Period{}, load.Period{P50: ms, P99: ms, PerSecond: 1})
+		}
+		return r
+	}
+	if v := load.Compare(sparse(2), sparse(8))[0]; v != (load.Verdict{Figure: "p50", Old: 2, New: 8, Change: "worse"}) {
+		t.Errorf("%+v", v)
+	}
+}
+
+func TestUnansweredRequestsAreComparedAsFailures(t *testing.T) {
+	before, now := &load.Result{All: load.Figures{Count: 1000}}, &load.Result{All: load.Figures{Count: 750}, Unanswered: 250}
+	if v := load.Compare(before, now)[3]; v.New != 25 || v.Change != "worse" {
+		t.Errorf("%+v", v)
+	}
+}
+
 func TestATestOfOnePeriodIsComparedByThat(t *testing.T) {
 	if v := load.Compare(result(5, 6), result())[1]; v.New != 999 || v.Change != "unclear" {
 		t.Errorf("%+v", v)

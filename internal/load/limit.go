@@ -67,23 +67,59 @@ func (l *Latency) Named(name string) float64 {
 	return []float64{l.Mean, l.P50, l.P90, l.P95, l.P99, l.P999, l.P9999, l.Max}[slices.Index(latencies, name)]
 }
 
-// Missed returns what is wrong with a result by the limits of a check. Errors are
-// often quick, so a failed request fails the check too, unless a limit says how many may.
+// Missed returns what is wrong with a result by the limits of a check. A test that did not
+// take place as asked proves nothing, so it fails the check too, unless a limit says how far it may differ.
 func Missed(r *Result, limits []Limit) (missed []string) {
 	for _, l := range limits {
 		if text := l.Missed(r); text != "" {
 			missed = append(missed, text)
 		}
 	}
+	return slices.Concat(missed, failedRequests(r, limits), unsentRequests(r, limits))
+}
+
+// bounds reports whether one of the limits is on a figure of a kind.
+func bounds(limits []Limit, kind, figure string) bool {
+	ofAll := kind != Invalidate.String() && kind != propagation
+	return slices.ContainsFunc(limits, func(l Limit) bool {
+		covers := l.kind == kind || l.kind == "" && (ofAll || figure == "unanswered")
+		return covers && l.figure == figure
+	})
+}
+
+// failedRequests names the failures that no limit allows.
+func failedRequests(r *Result, limits []Limit) (missed []string) {
 	for _, k := range r.Kinds {
-		ofAll := k.Kind != Invalidate.String()
-		allowed := func(l Limit) bool {
-			covers := l.kind == k.Kind || l.kind == "" && ofAll
-			return covers && l.figure == "failed"
+		if bounds(limits, k.Kind, "failed") {
+			continue
 		}
-		if k.Failed > 0 && !slices.ContainsFunc(limits, allowed) {
-			missed = append(missed, fmt.Sprintf("%s: %d of %d requests failed%s ('%s.failed>1%%' would allow some)", k.Kind, k.Failed, k.Count, k.mainReason(), k.Kind))
+		say := func(n uint64, what string) {
+			missed = append(missed, fmt.Sprintf("%s: %d of %d requests %s ('%s.failed>1%%' would allow some)", k.Kind, n, k.Count+k.Unanswered, what, k.Kind))
 		}
+		if k.Failed > 0 {
+			say(k.Failed, "failed"+k.mainReason())
+		}
+		if k.Unanswered > 0 && !bounds(limits, k.Kind, "unanswered") {
+			say(k.Unanswered, "had no answer when the test ended")
+		}
+	}
+	if p := r.Propagation; p != nil && len(p.Failures) > 0 && !bounds(limits, propagation, "missed") {
+		missed = append(missed, "probes failed: "+p.Failures[0].Reason+" ('propagation.missed>1%' would allow some)")
+	}
+	return missed
+}
+
+// unsentRequests says how the server got less load than was asked for.
+func unsentRequests(r *Result, limits []Limit) (missed []string) {
+	if r.All.Count+r.All.Unanswered == 0 {
+		missed = append(missed, "no request was sent")
+	}
+	if r.FellBehind() && !slices.ContainsFunc(limits, func(l Limit) bool { return l.figure == "rate" && !l.above }) {
+		missed = append(missed, fmt.Sprintf("the test fell %.1fs behind its schedule (a condition like 'rate<100' would allow that)", r.BehindS))
+	}
+	cutOnPurpose := r.List != nil && r.List.Log && r.Rate+r.Speed > 0 // the pace and the duration choose the first part of a log
+	if r.Pass != nil && !r.Pass.Complete && !cutOnPurpose {
+		missed = append(missed, "the pass ended before the list did")
 	}
 	return missed
 }
@@ -118,7 +154,7 @@ func (l Limit) Missed(r *Result) string {
 	case "unanswered":
 		value = float64(r.Unanswered)
 	case "failed", "missed":
-		value = float64(f.Failed)
+		value = float64(f.Failed + f.Unanswered)
 	case "stale":
 		value = float64(f.Stale)
 	default:
@@ -128,7 +164,7 @@ func (l Limit) Missed(r *Result) string {
 		value, unit = f.Latency.Named(l.figure), "ms"
 	}
 	if l.share {
-		value, unit = 100*value/float64(max(1, f.Count)), "%"
+		value, unit = 100*value/float64(max(1, f.Count+f.Unanswered)), "%"
 	}
 	if l.above && value > l.value || !l.above && value < l.value {
 		text := strconv.FormatFloat(value, 'f', -1, 64)

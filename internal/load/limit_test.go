@@ -30,3 +30,42 @@ func TestLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestNoCheckPassesATestThatDidNotTakePlaceAsAsked(t *testing.T) {
+	unanswered := func(r *load.Result) { r.Unanswered, r.All.Unanswered, r.Kinds[0].Unanswered = 25, 25, 25 }
+	behind := func(r *load.Result) { r.BehindS = 1.1 }
+	cut := func(r *load.Result) { r.Pass = &load.Pass{} }
+	probes := func(r *load.Result) {
+		r.Propagation = &load.Propagation{Probes: 9, Failures: []load.Failure{{Reason: "status 403", Count: 1}}}
+	}
+	for _, tc := range []struct {
+		change      func(*load.Result)
+		limit, want string
+	}{
+		{unanswered, "p99>1s", "25 of 100 requests had no answer"},
+		{unanswered, "failed>0", "it was 25"},
+		{unanswered, "lookup.failed>24%", "it was 25%"},
+		{unanswered, "failed>25%", ""},
+		{unanswered, "unanswered>25", ""},
+		{behind, "failed>100%", "fell 1.1s behind"},
+		{behind, "rate<3", ""},
+		{func(r *load.Result) { r.BehindS = 0.9 }, "failed>0", ""},
+		{func(r *load.Result) { r.All, r.Kinds = load.Figures{}, nil }, "failed>0", "no request was sent"},
+		{cut, "failed>0", "ended before the list"},
+		{func(r *load.Result) { r.Pass, r.List = &load.Pass{}, &load.Survey{Log: true} }, "failed>0", "ended before the list"},
+		{func(r *load.Result) { r.Pass, r.List, r.Speed = &load.Pass{}, &load.Survey{Log: true}, 1 }, "failed>0", ""},
+		{probes, "failed>0", "probes failed: status 403"},
+		{probes, "propagation.missed>10%", ""},
+	} {
+		all := load.Figures{Count: 75, PerSecond: 4, Latency: load.Latency{P99: 1}}
+		r := &load.Result{Seconds: 20, All: all, Kinds: []load.KindFigures{{Kind: "lookup", Figures: all}}}
+		tc.change(r)
+		l, err := load.ParseLimit(tc.limit)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(load.Missed(r, []load.Limit{l}), "; "); (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
+			t.Errorf("%s: %q, want %q", tc.limit, got, tc.want)
+		}
+	}
+}

@@ -195,6 +195,10 @@ func (s *Survey) LeftOut() (notes []string) {
 	return notes
 }
 
+// Damaged reports whether requests are missing because their lines are unreadable. Each log has
+// some such lines, since it also records what clients sent that was no request.
+func (s *Survey) Damaged() bool { return s.Unreadable > 0 && (!s.Log || s.Unreadable > s.Requests) }
+
 func (l *List) servers() []string { return slices.Sorted(maps.Keys(l.perServer)) }
 
 // span returns the time from the first request of a log to its last.

@@ -116,7 +116,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	}
 	result, err := o.measure(ctx, callers, drivers, counters)
 	if err == nil && o.Once {
-		result.Pass = plans[0].replay.result(&o, result.Seconds)
+		result.Pass = plans[0].replay.result(&o, result)
 	}
 	return result, err
 }
@@ -167,15 +167,18 @@ func (o *Options) measure(ctx context.Context, callers []*caller, drivers []driv
 		all.Wait()
 		close(done)
 	}()
-	r := newRecorder(o, counters, start)
+	r := newRecorder(o, callers, counters, start)
 	r.watch(done)
+	var behind time.Duration
 	for s, its := range bySchedule(callers) {
 		s.abandon(its[0], time.Since(start))
+		behind = max(behind, s.behind)
 		if l, ok := s.source.(*listed); ok {
 			errs = append(errs, l.err)
 		}
 	}
 	result := r.finish()
+	result.BehindS = behind.Round(time.Millisecond).Seconds()
 	for _, c := range callers {
 		if c.spare && c.sent > 0 {
 			result.Added++

@@ -62,6 +62,9 @@ func TestADeadNodeHasItsRow(t *testing.T) {
 		if n := r.Nodes[0]; n.Failed != 25 || n.Failures[0].Reason != "connection refused" || n.LastAnswerS != -1 || n.PerSecond != 0 {
 			t.Errorf("the dead node: %+v", n)
 		}
+		if timeout := o.Timeout.Seconds() * 1e3; r.Nodes[0].Latency.P50 < timeout || r.All.Latency.P90 < timeout {
+			t.Errorf("the refused requests are not in the latencies: %+v", r.All.Latency)
+		}
 		if n := r.Nodes[1]; n.Count != 25 || n.Failed != 0 {
 			t.Errorf("the other node: %+v", n)
 		}
@@ -86,7 +89,7 @@ func TestANodeThatHangsDelaysNoOtherAndHidesNoLatency(t *testing.T) {
 		}
 		r := run(t, ctx, o)
 		hung, other := r.Nodes[0], r.Nodes[1]
-		if other.Count != 25 || other.Unanswered != 0 || hung.Unanswered < 24 || r.Unanswered != hung.Unanswered || hung.PerSecond != 0 {
+		if other.Count != 25 || other.Unanswered != 0 || hung.Unanswered < 24 || r.Unanswered != int64(hung.Unanswered) || hung.PerSecond != 0 {
 			t.Errorf("%d unanswered; %+v", r.Unanswered, r.Nodes)
 		}
 		if r.All.Count != 25 || r.All.Latency.P90 < 70 || hung.Latency.P50 < 40 {

@@ -10,6 +10,7 @@ import (
 // A recorder collects what the counters have, and makes the result.
 type recorder struct {
 	o        *Options
+	callers  []*caller
 	counters []*counter
 	start    time.Time
 
@@ -21,8 +22,8 @@ type recorder struct {
 	result Result
 }
 
-func newRecorder(o *Options, counters []*counter, start time.Time) *recorder {
-	r := &recorder{o: o, counters: counters, start: start, total: newPeriod(), recent: newPeriod(), spare: newPeriod(), used: cputime.Used()}
+func newRecorder(o *Options, callers []*caller, counters []*counter, start time.Time) *recorder {
+	r := &recorder{o: o, callers: callers, counters: counters, start: start, total: newPeriod(), recent: newPeriod(), spare: newPeriod(), used: cputime.Used()}
 	r.result = Result{
 		Kinds: []KindFigures{},
 		URL:   ShownURL(o.URL), Speed: o.Speed, Started: start.UTC().Truncate(time.Second), Rate: o.Rate, Connections: o.Connections, Threads: o.Threads,
@@ -65,6 +66,12 @@ func (r *recorder) collect() {
 		At: math.Round(now.Seconds()*1e3) / 1e3, PerSecond: f.PerSecond, P50: f.Latency.P50, P99: f.Latency.P99, Max: f.Latency.Max,
 		Failed: f.Failed, Stale: f.Stale,
 	}
+	for _, c := range r.callers {
+		p.Waiting = max(p.Waiting, milliseconds(int64(c.waiting(now))))
+	}
+	if all.latency.TotalCount() == 0 { // a server that stands still must not look quick
+		p.P50, p.P99, p.Max = p.Waiting, p.Waiting, p.Waiting
+	}
 	r.last = now
 	r.result.Periods = append(r.result.Periods, p)
 	if r.o.Progress != nil {
@@ -104,7 +111,7 @@ func (r *recorder) finish() *Result {
 	r.result.Waited = all.waited
 	for k := range r.total {
 		r.result.Unanswered += r.total[k].unanswered
-		if f := r.total[k].figures(seconds); f.Count > 0 {
+		if f := r.total[k].figures(seconds); f.Count+f.Unanswered > 0 {
 			r.result.Kinds = append(r.result.Kinds, KindFigures{Kind(k).String(), f})
 		}
 	}
@@ -120,7 +127,7 @@ func (r *recorder) nodes(seconds float64) (rows []NodeFigures) {
 				sum.add(c.nodes[i])
 			}
 		}
-		row := NodeFigures{Node: ShownURL(node), Figures: sum.figures(max(seconds, sum.until.Seconds())), Unanswered: sum.unanswered, LastAnswerS: -1}
+		row := NodeFigures{Node: ShownURL(node), Figures: sum.figures(max(seconds, sum.until.Seconds())), LastAnswerS: -1}
 		if sum.until > 0 {
 			row.LastAnswerS = math.Round(sum.until.Seconds()*1e3) / 1e3
 		}

@@ -112,15 +112,15 @@ func (r *replay) followLocked(key uint64, at time.Duration, a *answer) {
 }
 
 // result returns the figures, once the drivers are done.
-func (r *replay) result(o *Options, seconds float64) *Pass {
+func (r *replay) result(o *Options, of *Result) *Pass {
 	p, all := r.pass, int64(max(1, len(o.Names)))
 	if o.List != nil {
 		all = o.List.Requests
 	}
 	p.Complete, p.Copies = r.sent >= all, p.Copies-min(p.Copies, r.early)
 	if o.List != nil && o.List.SpanS > 0 {
-		p.Speed = r.reached.Seconds() / max(seconds, 1e-3)
-		if o.Speed != 1 {
+		p.Speed = r.reached.Seconds() / max(of.Seconds, 1e-3)
+		if o.Speed != 1 || of.FellBehind() {
 			p.LogHits = new(p.Hits - min(p.Hits, r.late+p.Passed))
 		}
 	}

@@ -31,15 +31,22 @@ type Result struct {
 	Curve       []Point       `json:"curve"`
 	Busy        float64       `json:"busy"` // processors that the load test itself used, on average
 
-	Waited uint64  `json:"waited"`                      // requests that found no free connection when they were due
-	Added  int     `json:"added_connections,omitempty"` // opened beside Connections, because all were busy
-	Speed  float64 `json:"speed,omitempty"`             // that was asked for in place of Rate
-	List   *Survey `json:"list,omitempty"`              // only with a file of requests
-	Pass   *Pass   `json:"pass,omitempty"`              // only of one pass
-	Search *Search `json:"search,omitempty"`            // only from FindRate
+	BehindS float64 `json:"behind_s"`                    // how long after it was due the last request was sent
+	Waited  uint64  `json:"waited"`                      // requests that found no free connection when they were due
+	Added   int     `json:"added_connections,omitempty"` // opened beside Connections, because all were busy
+	Speed   float64 `json:"speed,omitempty"`             // that was asked for in place of Rate
+	List    *Survey `json:"list,omitempty"`              // only with a file of requests
+	Pass    *Pass   `json:"pass,omitempty"`              // only of one pass
+	Search  *Search `json:"search,omitempty"`            // only from FindRate
 
 	Interrupted bool `json:"interrupted,omitempty"` // a signal ended the test
 }
+
+// leastBehindS is a delay of the last request that a hiccup of the machine does not explain.
+const leastBehindS = 0.5
+
+// FellBehind reports whether the server got its requests more slowly than was asked for.
+func (r *Result) FellBehind() bool { return r.BehindS > max(leastBehindS, leastChange*r.Seconds) }
 
 // KindFigures are the figures of the requests of one kind.
 type KindFigures struct {
@@ -51,7 +58,6 @@ type KindFigures struct {
 type NodeFigures struct {
 	Node string `json:"node"`
 	Figures
-	Unanswered  int64   `json:"unanswered"`
 	LastAnswerS float64 `json:"last_answer_s"` // since the start; -1: there was none
 }
 
@@ -79,15 +85,16 @@ type NodeShown struct {
 
 // Figures are the numbers of some requests.
 type Figures struct {
-	Count     uint64            `json:"count"`      // answers, and requests that failed
-	PerSecond float64           `json:"per_second"` // answers
-	Latency   Latency           `json:"latency_ms"`
-	Failed    uint64            `json:"failed"`
-	Failures  []Failure         `json:"failures"`
-	Stale     uint64            `json:"stale"`    // old answers
-	StaleBy   map[string]uint64 `json:"stale_by"` // the same, by the details of Cache-Status
-	Asked     uint64            `json:"asked"`    // answers for which the cache had to ask its registry
-	OldestS   int64             `json:"oldest_s"` // the greatest Age; -1: no answer had one
+	Count      uint64            `json:"count"`      // answers, and requests that failed
+	PerSecond  float64           `json:"per_second"` // answers
+	Latency    Latency           `json:"latency_ms"`
+	Failed     uint64            `json:"failed"`
+	Failures   []Failure         `json:"failures"`
+	Unanswered uint64            `json:"unanswered"` // requests that were due, and had no answer when the test ended; not in Count
+	Stale      uint64            `json:"stale"`      // old answers
+	StaleBy    map[string]uint64 `json:"stale_by"`   // the same, by the details of Cache-Status
+	Asked      uint64            `json:"asked"`      // answers for which the cache had to ask its registry
+	OldestS    int64             `json:"oldest_s"`   // the greatest Age; -1: no answer had one
 }
 
 // mainReason returns the most common reason of the failures, as the end of a sentence.
@@ -120,13 +127,14 @@ type Failure struct {
 	Name   string `json:"name,omitempty"`
 }
 
-// A Period has the figures of a part of a run.
+// A Period has the figures of a part of a run. If no request ended in it, its latencies are Waiting.
 type Period struct {
 	At        float64 `json:"at_s"` // its end, in seconds since the start
 	PerSecond float64 `json:"per_second"`
 	P50       float64 `json:"p50_ms"`
 	P99       float64 `json:"p99_ms"`
 	Max       float64 `json:"max_ms"`
+	Waiting   float64 `json:"waiting_ms"` // how long the oldest request under way had waited at its end
 	Failed    uint64  `json:"failed"`
 	Stale     uint64  `json:"stale"`
 }
@@ -152,24 +160,17 @@ func newLatency(h *hdrhistogram.Histogram) Latency {
 
 // figures returns the numbers of a tally.
 func (t *tally) figures(seconds float64) Figures {
-	answers := uint64(t.latency.TotalCount() - t.unanswered)
 	f := Figures{Latency: newLatency(t.latency), Failures: []Failure{}, Stale: t.staleAll, StaleBy: t.stale, Asked: t.asked, OldestS: t.oldest}
-	f.Count = answers
+	f.Count, f.Unanswered = uint64(t.latency.TotalCount()-t.unanswered), uint64(t.unanswered)
 	for r, failed := range t.failed {
 		f.Failed += failed.count
-		if r.status == 0 && !slices.Contains([]reason{timedOut, partOfBatch, watchedInVain}, r) { // the others have a latency
-			f.Count += failed.count
-		}
-		if r == timedOut {
-			answers -= failed.count
-		}
 		f.Failures = append(f.Failures, Failure{Reason: r.String(), Count: failed.count, Name: failed.example.String()})
 	}
 	slices.SortFunc(f.Failures, func(a, b Failure) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), strings.Compare(a.Reason, b.Reason))
 	})
 	if seconds > 0 {
-		f.PerSecond = math.Round(float64(answers)/seconds*10) / 10
+		f.PerSecond = math.Round(float64(f.Count-uint64(t.lost))/seconds*10) / 10
 	}
 	return f
 }

@@ -26,12 +26,13 @@ const never = time.Duration(math.MaxInt64)
 // A schedule says when the requests to one node are due. All connections to the
 // node share it, so a slow answer delays no request while a connection is free.
 type schedule struct {
-	plan   *plan
-	server server
-	rate   float64 // of all nodes together
-	speed  float64 // replaces rate: how much faster than in the log
-	gap    float64 // the mean time between two requests, in nanoseconds; 0: each is due once a connection is free
-	end    time.Duration
+	plan    *plan
+	server  server
+	rate    float64 // of all nodes together
+	speed   float64 // replaces rate: how much faster than in the log
+	gap     float64 // the mean time between two requests, in nanoseconds; 0: each is due once a connection is free
+	end     time.Duration
+	timeout time.Duration // for one answer
 
 	mu       sync.Mutex // protects the fields below
 	source   source
@@ -39,6 +40,7 @@ type schedule struct {
 	left     int64 // how many items the source has at most, with upcoming
 	upcoming item
 	due      time.Duration // of upcoming
+	behind   time.Duration // how late the latest request was sent, or at the end, the first that was not
 }
 
 func (s *schedule) paced() bool { return s.gap > 0 }
@@ -88,7 +90,7 @@ func (s *schedule) take(c *caller, now time.Duration) bool {
 	}
 	c.begin(s.upcoming, due, now)
 	s.plan.write(&c.request, s.upcoming, s.random)
-	s.left--
+	s.left, s.behind = s.left-1, now-due
 	s.advanceLocked()
 	return true
 }
@@ -106,6 +108,7 @@ func (s *schedule) abandon(c *caller, now time.Duration) {
 	if !s.paced() || s.due >= end {
 		return
 	}
+	s.behind = now - s.due
 	n := min(s.left, int64(math.Ceil(float64(end-s.due)/s.gap)))
 	for i, step := int64(0), 1+n/abandonSteps; i < n; i += step {
 		kind := s.upcoming.kind
@@ -141,7 +144,7 @@ func (n *named) next() (item, bool) {
 // schedule returns the schedule of the lookups on one of the nodes.
 func (o *Options) schedule(p *plan, node, nodes int) *schedule {
 	s := &schedule{
-		plan: p, server: p.lookup.server, rate: o.Rate, speed: o.Speed, end: o.For, left: math.MaxInt64,
+		plan: p, server: p.lookup.server, rate: o.Rate, speed: o.Speed, end: o.For, timeout: o.Timeout, left: math.MaxInt64,
 		random: rand.New(rand.NewPCG(o.Seed, uint64(node))),
 	}
 	all, rate := int64(len(p.names)), o.Rate
@@ -171,8 +174,8 @@ func (o *Options) schedule(p *plan, node, nodes int) *schedule {
 // invalidations returns the schedule of the invalidations.
 func (o *Options) invalidations(p *plan) *schedule {
 	s := &schedule{
-		plan: p, server: p.admin.server, rate: o.Invalidations, gap: float64(time.Second) / o.Invalidations, end: o.For, left: math.MaxInt64,
-		random: rand.New(rand.NewPCG(o.Seed, uint64(Invalidate)<<32)),
+		plan: p, server: p.admin.server, rate: o.Invalidations, gap: float64(time.Second) / o.Invalidations,
+		end: o.For, timeout: o.Timeout, left: math.MaxInt64, random: rand.New(rand.NewPCG(o.Seed, uint64(Invalidate)<<32)),
 	}
 	s.source = &named{plan: p, random: s.random, step: 1, invalidates: true}
 	s.advanceLocked()

@@ -90,7 +90,7 @@ func TestAQuickReplayDoesNotFlatter(t *testing.T) {
 				r.count(q, "GET", &answer{told: true, asked: minute == 0, ttl: 298, age: 2})
 			}
 		}
-		p := r.result(&Options{List: &List{Survey: Survey{SpanS: 1}}}, 1)
+		p := r.result(&Options{List: &List{Survey: Survey{SpanS: 1}}}, &Result{Seconds: 1})
 		if ratio := float64(*p.LogHits) / float64(p.Reads); math.Abs(ratio-0.8) > 0.005 || int(p.Hits) != tc.urls*(tc.minutes-1) || len(r.fetched) > mostFollowed {
 			t.Errorf("%d URLs: a hit ratio of %g, want 0.8; %+v, %d followed", tc.urls, ratio, p, len(r.fetched))
 		}
@@ -102,7 +102,7 @@ func TestCopiesFromBeforeAReplayDoNotCount(t *testing.T) {
 	for range 4 {
 		r.count(&request{logged: true, target: "/a"}, "GET", &answer{told: true, ttl: 60})
 	}
-	if p := r.result(&Options{List: &List{Survey: Survey{SpanS: 1}}}, 1); p.Hits != 4 || *p.LogHits != 3 || p.Copies != 3 {
+	if p := r.result(&Options{List: &List{Survey: Survey{SpanS: 1}}}, &Result{Seconds: 1}); p.Hits != 4 || *p.LogHits != 3 || p.Copies != 3 {
 		t.Errorf("%+v, %d at the pace of the log", p, *p.LogHits)
 	}
 }
@@ -112,12 +112,14 @@ func TestTheSearchFindsTheHighestRate(t *testing.T) {
 	for name, overload := range map[string]func(*Result){
 		"slow":    func(r *Result) { r.All.Latency.P99 = 11 },
 		"failing": func(r *Result) { r.Kinds = []KindFigures{{"lookup", Figures{Failed: 1}}} },
-		"behind":  func(r *Result) { r.Periods = []Period{{At: 0.02, P50: 1, Max: 9}, {At: 0.1, P50: 8, Max: 9}} },
+		"behind": func(r *Result) {
+			r.Periods = []Period{{At: 0.02, P50: 1, PerSecond: 9}, {At: 0.1, P50: 8, PerSecond: 9}}
+		},
 	} {
 		for _, capacity := range []float64{0, 7, 100, 12345, mostRate} {
 			steps := 0
 			r, err := findRate(t.Context(), firstRate, []Limit{limit}, func(Step) {}, func(rate float64) (*Result, error) {
-				r := &Result{Rate: rate, All: Figures{Latency: Latency{P99: 1, Max: 1}}}
+				r := &Result{Rate: rate, All: Figures{Count: 1, Latency: Latency{P99: 1, Max: 1}}}
 				if steps++; rate > capacity || steps == 3 { // the third step has a hiccup
 					overload(r)
 				}

@@ -100,7 +100,7 @@ func judge(rate float64, r *Result, err error, limits []Limit) Step {
 // fallsBehind reports whether a queue grows. In a short step it may stay within a
 // generous latency, although the server could not keep the rate up.
 func fallsBehind(periods []Period) bool {
-	periods = slices.DeleteFunc(slices.Clone(periods), func(p Period) bool { return p.Max == 0 })
+	periods = slices.DeleteFunc(slices.Clone(periods), func(p Period) bool { return p.PerSecond == 0 })
 	periods = periods[:min(len(periods), stepPeriods)] // later ones have only the slowest answers
 	if len(periods) < 2 {
 		return false

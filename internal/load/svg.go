@@ -46,7 +46,7 @@ func (r *Result) SVG(title string) []byte {
 	var p50, p99, most, rate, wanted, failed, stale []spot
 	before := 0.0
 	for _, p := range r.Periods {
-		if p.Max > 0 { // without an answer there is no latency
+		if p.Max > 0 { // without a request there is no latency
 			p50, p99, most = append(p50, spot{p.At, p.P50}), append(p99, spot{p.At, p.P99}), append(most, spot{p.At, p.Max})
 		}
 		seconds := max(p.At-before, 1e-3)

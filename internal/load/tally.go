@@ -35,10 +35,11 @@ type failure struct {
 
 // A tally counts the requests of one kind.
 type tally struct {
-	latency    *hdrhistogram.Histogram // of all answers, timeouts and unanswered requests, in nanoseconds
+	latency    *hdrhistogram.Histogram // of all requests that were due, in nanoseconds
 	failed     map[reason]failure
 	stale      map[string]uint64 // old answers, by the details of Cache-Status
 	staleAll   uint64
+	lost       int64         // requests that failed without an answer
 	unanswered int64         // requests that were due, and had no answer when the test ended
 	waited     uint64        // requests that found no free connection when they were due
 	asked      uint64        // answers for which the cache had to ask its registry
@@ -71,7 +72,7 @@ func (p *period) reset() {
 		t.latency.Reset()
 		clear(t.failed)
 		clear(t.stale)
-		t.staleAll, t.unanswered, t.waited, t.asked, t.oldest, t.until = 0, 0, 0, 0, -1, 0
+		t.staleAll, t.lost, t.unanswered, t.waited, t.asked, t.oldest, t.until = 0, 0, 0, 0, 0, -1, 0
 	}
 }
 
@@ -93,6 +94,7 @@ func (t *tally) add(o *tally) {
 		t.stale[detail] += n
 	}
 	t.staleAll += o.staleAll
+	t.lost += o.lost
 	t.unanswered += o.unanswered
 	t.waited += o.waited
 	t.asked += o.asked

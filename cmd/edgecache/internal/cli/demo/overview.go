@@ -195,8 +195,8 @@ func (t *tour) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// With the usual timeout, the late answers of a busy machine would count as failures.
-	return t.edgecache(ctx, "load", "--rate", "2000", "--for", "4s", "--timeout", "1m", "--fail", "failed>1%", "--data", t.nodes[0].Addrs().HTTP)
+	// A busy machine may answer late and miss the rate, which must not end the tour.
+	return t.edgecache(ctx, "load", "--rate", "2000", "--for", "4s", "--timeout", "1m", "--fail", "failed>1%", "--fail", "rate<10", "--data", t.nodes[0].Addrs().HTTP)
 }
 
 // addresses shows what a client in a zone gets, with the named headers. It returns an

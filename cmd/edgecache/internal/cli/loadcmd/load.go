@@ -61,8 +61,8 @@ func Command(g *cli.Globals) *cobra.Command {
 			"Several nodes of --data share the rate, and each has a row in the result. With\n" +
 			"--invalidate or --probes, the result says how long invalidations took to show on them.\n\n" +
 			"Exit code 5 says that a --fail came true, that --compare found the node worse,\n" +
-			"that requests failed during such a check, that all of a pass failed,\n" +
-			"or that a check or a pass was interrupted.",
+			"that such a check had failures or did not send all requests on time, or that\n" +
+			"a pass was interrupted or had only failures.",
 		Example: "  edgecache load --data 127.0.0.1:7400 --rate 2000 --for 10s --svg load.svg\n" +
 			"  edgecache load --data 127.0.0.1:7400,127.0.0.1:7410 --rate 2000 --invalidate 10\n" +
 			"  edgecache load http://127.0.0.1:7480/users -H 'Accept: application/json' --within 10ms\n" +
@@ -183,6 +183,9 @@ func (f *loadFlags) resolve(g *cli.Globals, cmd *cobra.Command) (limits []load.L
 	}
 	if err := errors.Join(f.pace(cmd.Flags().Changed("for")), f.options.Check()); err != nil {
 		return nil, nil, term.Usage(cmd, err)
+	}
+	if isCheck := len(limits) > 0 || old != nil; isCheck && f.options.List != nil && f.options.List.Damaged() {
+		return nil, nil, &cli.ExitError{Code: cli.ExitMissed, Err: errors.New("a check cannot pass, since it would leave out the unreadable lines of --requests")}
 	}
 	return limits, old, nil
 }

@@ -129,7 +129,7 @@ func passNotes(r *load.Result) (notes []string) {
 			report.PercentText(hits, p.Reads), term.Plural(int(p.Passed), "hit"))
 	}
 	switch {
-	case r.Speed == 1:
+	case r.Speed == 1 && !r.FellBehind():
 		say("  That is measured at the log's own pace.")
 	case 2*r.All.Stale > p.Hits:
 		say("  Most of these hits were stale, as in an outage, so they tell nothing about the hit ratio at the log's own pace.")

@@ -31,12 +31,12 @@ func loadProgress(g *cli.Globals) func(load.Period) {
 	}
 }
 
-// latencyText returns milliseconds with three digits: 87µs, 1.23ms, 2.5s.
+// latencyText returns milliseconds with three digits: 87µs, 1.23ms, 2.5s. 0 means that nothing was measured.
 func latencyText(ms float64) string {
 	value, unit := ms, "ms"
 	switch {
 	case ms == 0:
-		return "0"
+		return "-"
 	case ms < 1:
 		value, unit = ms*1e3, "µs"
 	case ms >= 1e3:
@@ -88,7 +88,7 @@ func printLoad(g *cli.Globals, out JSON, old *load.Result, limits []load.Limit) 
 	}
 	if old != nil {
 		if load.TooShort(old, r) {
-			fmt.Fprintln(g.Stderr, "warning: --compare needs two tests of at least 6s; with less, it finds only failures and a tenfold p50")
+			fmt.Fprintln(g.Stderr, "warning: --compare needs two tests of at least 6s; with less, it finds only failures, stalls and a tenfold p50")
 		}
 		out.Compared = load.Compare(old, r)
 		for _, v := range out.Compared {
@@ -173,6 +173,9 @@ func loadNotes(r *load.Result) (notes []string) {
 	if uint64(r.Unanswered) > few {
 		notes = append(notes, term.Plural(int(r.Unanswered), "request")+" had no answer when the test ended")
 	}
+	if r.FellBehind() {
+		notes = append(notes, "the test fell "+latencyText(r.BehindS*1e3)+" behind its schedule, so the server got less load than was asked for")
+	}
 	if r.Waited > few {
 		notes = append(notes, term.Plural(int(r.Waited), "request")+
 			" waited for a free connection, which counts as latency; if more --connections do not help, the server is slower than the rate")
@@ -229,7 +232,7 @@ func printVerdicts(g *cli.Globals, verdicts []load.Verdict, differences []string
 	if err := t.Print(g.Stdout); err != nil {
 		return err
 	}
-	fmt.Fprintln(g.Stdout, "p50, p99 and rate are medians of the progress lines after the first, so they differ from those of the whole test")
+	fmt.Fprintln(g.Stdout, "p50, p99 and rate are medians of the progress lines after the first; stall is the delay in the second worst line")
 	for _, d := range differences {
 		fmt.Fprintln(g.Stdout, "not the same test:", term.Clean(d))
 	}

@@ -19,11 +19,11 @@ func oldestText(f *load.Figures) string {
 }
 
 func kindsTable(r *load.Result) *term.Table {
-	t := term.NewTable("KIND", "ANSWERS/S", "MEAN", "P50", "P90", "P99", "P99.9", "P99.99", "MAX", "FAILED", "STALE", "MISSES", "OLDEST")
+	t := term.NewTable("KIND", "ANSWERS/S", "MEAN", "P50", "P90", "P99", "P99.9", "P99.99", "MAX", "FAILED", "UNANSWERED", "STALE", "MISSES", "OLDEST")
 	for _, k := range r.Kinds {
 		l := k.Latency
 		t.Row(k.Kind, countText(k.PerSecond), latencyText(l.Mean), latencyText(l.P50), latencyText(l.P90), latencyText(l.P99), latencyText(l.P999),
-			latencyText(l.P9999), latencyText(l.Max), someText(k.Failed), someText(k.Stale), someText(k.Asked), oldestText(&k.Figures))
+			latencyText(l.P9999), latencyText(l.Max), someText(k.Failed), someText(k.Unanswered), someText(k.Stale), someText(k.Asked), oldestText(&k.Figures))
 	}
 	return t
 }
@@ -31,12 +31,8 @@ func kindsTable(r *load.Result) *term.Table {
 func nodesTable(r *load.Result) *term.Table {
 	t := term.NewTable("NODE", "ANSWERS/S", "P50", "P99", "MAX", "FAILED", "UNANSWERED", "STALE", "MISSES", "OLDEST", "PROBLEM")
 	for _, n := range r.Nodes {
-		text := latencyText
-		if n.Latency == (load.Latency{}) { // a dead node must not look quick
-			text = func(float64) string { return "-" }
-		}
-		t.Row(n.Node, countText(n.PerSecond), text(n.Latency.P50), text(n.Latency.P99), text(n.Latency.Max),
-			someText(n.Failed), someText(uint64(n.Unanswered)), someText(n.Stale), someText(n.Asked), oldestText(&n.Figures), nodeProblem(&n, r.Seconds))
+		t.Row(n.Node, countText(n.PerSecond), latencyText(n.Latency.P50), latencyText(n.Latency.P99), latencyText(n.Latency.Max),
+			someText(n.Failed), someText(n.Unanswered), someText(n.Stale), someText(n.Asked), oldestText(&n.Figures), nodeProblem(&n, r.Seconds))
 	}
 	return t
 }
