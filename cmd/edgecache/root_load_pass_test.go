@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -33,7 +35,7 @@ func TestAPassSaysWhatItHasLeftInTheCache(t *testing.T) {
 		node, want, not string
 		args            []string
 	}{
-		{s.URL, "not stored: 1 of 3 responses 1 failed", "credentials", []string{"--requests", paths}},
+		{s.URL, "not stored: 0 of 3 responses stored with status 404: 1 response", "failed", []string{"--requests", paths}},
 		{s.URL, "not stored: 3 of 3 responses 2 credentials: the request has", "unknown", []string{"--requests", paths, "-u", "a:b"}},
 		{s.URL, "measured at the log's own pace", "about", []string{"--requests", log, "--speed", "1"}},
 		{s.URL, "0 % without 2 hits that bypassed", "at most 100", []string{"--requests", loadFile(t, strings.Repeat("level=INFO msg=request method=GET path=/a status=200 outcome=pass\n", 2))}},
@@ -47,6 +49,35 @@ func TestAPassSaysWhatItHasLeftInTheCache(t *testing.T) {
 		_, out, errs := command(t, tc.node, append([]string{"load", s.URL, "--once", "--timeout", testkit.Patience.String()}, tc.args...)...)
 		if all := strings.Join(strings.Fields(out+errs), " "); !strings.Contains(all, tc.want) || strings.Contains(all, tc.not) {
 			t.Errorf("load %q, want %q and no %q:\n%s%s", tc.args, tc.want, tc.not, out, errs)
+		}
+	}
+}
+
+func TestAStoredRedirectIsNoFailure(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		status, _ := strconv.Atoi(r.URL.Path[1:])
+		w.Header().Set("Cache-Status", r.Header.Get("Says"))
+		w.WriteHeader(cmp.Or(status, 404))
+	}))
+	defer s.Close()
+	const stored, hit, bypass = "edgecache; fwd=miss; stored", "edgecache; hit; ttl=9", "edgecache; fwd=miss; detail=status"
+	for _, tc := range []struct {
+		list, says string
+		want       int
+	}{
+		{"/300\n/301\n/302\n/307\n/308\n/404\n/410", stored, cli.ExitDone},
+		{"/301\n/404", hit, cli.ExitDone},
+		{"/301", "edgecache; fwd=stale; fwd-status=304", cli.ExitDone},
+		{loggedRequest(0, "GET /301", 200), hit, cli.ExitDone},
+		{loggedRequest(0, "GET /404", 200), hit, cli.ExitMissed},
+		{"/302", bypass, cli.ExitMissed},
+		{"/302", "edgecache; fwd=stale; fwd-status=302", cli.ExitMissed},
+		{"/301", "", cli.ExitMissed},
+		{"/401", stored, cli.ExitMissed},
+	} {
+		code, _, errs := command(t, s.URL, "load", s.URL, "--once", "--requests", loadFile(t, tc.list), "-H", "Says: "+tc.says, "--fail", "failed>0", "--timeout", testkit.Patience.String())
+		if code != tc.want {
+			t.Errorf("%+v: %d %s", tc, code, errs)
 		}
 	}
 }

@@ -33,6 +33,7 @@ type answer struct {
 
 	told     bool  // it has a Cache-Status
 	expired  bool  // the cache asked although it had a copy
+	stored   bool  // the cache says that it has this answer
 	unstored bool  // the cache had no copy, and has kept none
 	ttl      int64 // seconds for which it stays fresh; 0 if it does not say
 
@@ -202,6 +203,7 @@ func (a *answer) cacheStatus(value []byte) {
 	a.told, a.asked, a.expired = true, has("fwd="), has("fwd=stale")
 	hadNone := a.asked && !a.expired && !has("fwd=request")
 	a.unstored = hadNone && !has("stored") && !has("collapsed")
+	a.stored = has(" hit") || has(";hit") || has("stored") || has("collapsed") || has("fwd-status=304")
 	a.ttl = 0
 	if _, ttl, ok := strings.Cut(facts, "ttl="); ok {
 		ttl, _, _ = strings.Cut(ttl, ";")

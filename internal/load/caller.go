@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -64,11 +65,19 @@ func (c *caller) example() example {
 	return example{text: c.schedule.plan.texts[c.name]}
 }
 
-// expects reports whether a status is no failure. A request that got 404 in a log
-// may get it again.
-func (c *caller) expects(status int) bool {
-	q := c.item.request
-	return status/100 == 2 || q != nil && status == q.status && status < 500
+// cacheableErrors are the statuses from 400 on that a cache may store by default (RFC 9110, section 15.1).
+var cacheableErrors = []int{404, 405, 410, 414, 501}
+
+// expects reports whether an answer is no failure. A request that got 404 in a log may get it again. A pass
+// that warms a mirror has done its job with a stored 404. In any other test, that means a wrong URL or a lost name.
+func (c *caller) expects(a *answer) bool {
+	switch q := c.item.request; {
+	case a.status/100 == 2, q != nil && a.status == q.status && a.status < 500:
+		return true
+	case a.status/100 == 3:
+		return a.stored
+	}
+	return a.stored && c.schedule.plan.warmsURLs && slices.Contains(cacheableErrors, a.status)
 }
 
 var (
@@ -118,7 +127,7 @@ func (c *caller) finish(now time.Duration) {
 		a.stale = bytes.Contains(a.body, oldResult)
 	}
 	partly := c.kind == Batch && bytes.Count(a.body, fineOne) < BatchSize
-	fine := c.expects(a.status)
+	fine := c.expects(a)
 	c.count(c.kind, func(t *tally) {
 		t.took(now-c.due, 1)
 		t.until = now
@@ -135,7 +144,7 @@ func (c *caller) finish(now time.Duration) {
 		}
 		t.answered(a)
 	})
-	if !fine {
+	if !fine && !a.stored {
 		a = nil
 	}
 	c.ended(now, a)
@@ -162,7 +171,7 @@ func (c *caller) countWait(t *tally) {
 	}
 }
 
-// ended notes the end of a request. a is nil if it failed.
+// ended notes the end of a request. a is nil if it failed and left no copy.
 func (c *caller) ended(now time.Duration, a *answer) {
 	c.free = now
 	c.awaited.Store(0)

@@ -164,7 +164,7 @@ func (o *Options) plan() (*plan, error) {
 	}
 	p := &plan{mix: o.Mix, texts: o.Names, total: o.Mix[Lookup] + o.Mix[Batch] + o.Mix[Watch], method: cmp.Or(o.Method, "GET"), body: o.Body}
 	if o.Once {
-		p.replay = newReplay()
+		p.replay, p.warmsURLs = newReplay(), o.warms() && !o.NeedsNames()
 	}
 	var err error
 	if p.lookup, err = parseTarget(o.URL, o.Token, o.header()); err != nil {

@@ -18,6 +18,8 @@ type Pass struct {
 	Speed    float64 `json:"speed,omitempty"`    // how much faster than the log the pass was
 	LogHits  *uint64 `json:"log_hits,omitempty"` // an estimate of Hits on an empty cache at the log's own pace; only if it has times, and was not sent by them
 
+	StoredStatuses map[int]uint64 `json:"stored_statuses"` // reads with a stored answer, by each status other than 2xx
+
 	Passed    uint64            `json:"passed"`     // hits of reads that passed the cache in the log; they are not in Copies and LogHits
 	NotStored map[string]uint64 `json:"not_stored"` // reads that left no copy, by the detail of Cache-Status, or "failed"
 }
@@ -43,10 +45,10 @@ type replay struct {
 }
 
 func newReplay() *replay {
-	return &replay{pass: Pass{NotStored: map[string]uint64{}}, seed: maphash.MakeSeed(), fetched: map[uint64]time.Duration{}}
+	return &replay{pass: Pass{NotStored: map[string]uint64{}, StoredStatuses: map[int]uint64{}}, seed: maphash.MakeSeed(), fetched: map[uint64]time.Duration{}}
 }
 
-// count counts a request. q is nil for a name, and a if the request failed.
+// count counts a request. q is nil for a name, and a if the request failed and left no copy.
 func (r *replay) count(q *request, method string, a *answer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -69,6 +71,9 @@ func (r *replay) count(q *request, method string, a *answer) {
 			why = "unknown"
 		}
 		r.pass.NotStored[why]++
+	}
+	if a.stored && a.status/100 != 2 {
+		r.pass.StoredStatuses[a.status]++
 	}
 	r.pass.Told++
 	if !a.asked {

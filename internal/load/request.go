@@ -138,6 +138,8 @@ type plan struct {
 	method string // of lookups, unless a file says another
 	body   []byte
 	replay *replay // nil unless the test is one pass
+
+	warmsURLs bool // the test is one pass over URLs or paths, and over no log
 }
 
 // A Mix has the share of each kind among the requests. The shares may have any

@@ -119,6 +119,9 @@ func passNotes(r *load.Result) (notes []string) {
 		return append(notes, "No successful read had a Cache-Status, so the hit ratio is unknown.")
 	}
 	notes = append(notes, notStoredNotes(p)...)
+	for _, status := range slices.Sorted(maps.Keys(p.StoredStatuses)) {
+		say("stored with status %d: %s", status, term.Plural(int(p.StoredStatuses[status]), "response"))
+	}
 	say("hit ratio: %s of %s in this pass", report.PercentText(p.Hits, p.Reads), term.Plural(int(p.Reads), "read"))
 	if r.List == nil || !r.List.Log {
 		return notes
