@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -39,7 +40,7 @@ func TestAPassSaysWhatItHasLeftInTheCache(t *testing.T) {
 		{s.URL, "not stored: 3 of 3 responses 2 credentials: the request has", "unknown", []string{"--requests", paths, "-u", "a:b"}},
 		{s.URL, "measured at the log's own pace", "about", []string{"--requests", log, "--speed", "1"}},
 		{s.URL, "0 % without 2 hits that bypassed", "at most 100", []string{"--requests", loadFile(t, strings.Repeat("level=INFO msg=request method=GET path=/a status=200 outcome=pass\n", 2))}},
-		{s.URL, "hit ratio: 0 %", "unknown", []string{"--requests", loadFile(t, "/absent")}},
+		{s.URL, "hit ratio: 0 %", "unknown", []string{"--requests", loadFile(t, "/absent/new")}},
 		{s.URL, "the same time", "out of order", []string{"--requests", loadFile(t, loggedRequest(0, "GET /a", 200))}},
 		{s.URL, "A warming pass counts as no read", "pass failed", []string{"--requests", paths}},
 		{s.URL, "shop:", "A list has", []string{"--requests", log}},
@@ -123,6 +124,36 @@ func TestALoadTestThatGetsOnlyErrorsFailsWithTheReason(t *testing.T) {
 		code, _, errs := command(t, s.URL, "load", s.URL, "--once", flag, "--timeout", testkit.Patience.String())
 		if code != cli.ExitMissed || !strings.Contains(errs, want) || !strings.Contains(errs, "`edgecache status`") {
 			t.Errorf("load %s = %d %s", flag, code, errs)
+		}
+	}
+}
+
+// A mirror on the loopback refuses other public names. A log of only one such host is still replayed.
+func TestAReplayKeepsTheHostsThatAMirrorKnows(t *testing.T) {
+	t.Chdir(t.TempDir())
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Cache-Control", "max-age=3600") }))
+	testkit.WriteFile(t, "edgecache.yaml", twoPorts+`
+registries:
+  - {name: sites, type: http, address: "`+origin.URL+`", listen: "127.0.0.1:0", preserve_host: true, server_names: [a.example.com, b.example.com]}
+`)
+	s := startServe(t, "--config", "edgecache.yaml")
+	mirror := regexp.MustCompile(`msg=mirror registry=sites url=(\S+)`).FindStringSubmatch(s.log.String())[1]
+	for i, tc := range []struct {
+		hosts string
+		code  int
+		want  string
+	}{
+		{"a b", cli.ExitDone, "hit ratio: 0 % of 2 reads"},
+		{"other other", cli.ExitDone, "hit ratio: 50 % of 2 reads"},
+		{"a other", cli.ExitMissed, "add those to the mirror's server_names"},
+	} {
+		var log string
+		for host := range strings.FieldsSeq(tc.hosts) {
+			log += host + ".example.com:443 " + loggedRequest(0, "GET /"+strconv.Itoa(i), 200)
+		}
+		code, out, errs := command(t, s.base, "load", mirror, "--requests", loadFile(t, log), "-c", "1", "--fail", "failed>0", "--timeout", testkit.Patience.String())
+		if code != tc.code || !strings.Contains(out+errs, tc.want) {
+			t.Errorf("hosts %s = %d, want %d and %q:\n%s%s", tc.hosts, code, tc.code, tc.want, out, errs)
 		}
 	}
 }

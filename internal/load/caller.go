@@ -176,7 +176,7 @@ func (c *caller) ended(now time.Duration, a *answer) {
 	c.free = now
 	c.awaited.Store(0)
 	if p := c.schedule.plan; p.replay != nil {
-		p.replay.count(c.item.request, p.methodOf(c.item), a)
+		p.replay.count(c.item.request, p.methodOf(c.item), p.hostOf(c.item.request), a)
 	}
 }
 

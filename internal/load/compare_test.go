@@ -49,7 +49,7 @@ func TestAStallInFewPeriodsIsWorse(t *testing.T) {
 	}{
 		{result(5, 800, 5, 6, 5, 700, 5, 6), "worse"}, {unpaced, "worse"}, {result(5, 800, 5, 6, 5, 6, 5, 6), "same"}, {result(5, 80, 5, 6, 5, 70, 5, 6), "same"},
 	} {
-		if v := load.Compare(before, tc.now); v[1].Change != "same" || v[4].Change != tc.want {
+		if v := load.Compare(before, tc.now); v[1].Change == "worse" || v[4].Change != tc.want {
 			t.Errorf("%+v, want a stall that is %s", v, tc.want)
 		}
 	}

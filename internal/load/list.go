@@ -2,6 +2,7 @@ package load
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -60,7 +61,9 @@ type List struct {
 	zipped    bool
 	kept      []*request // nil: too many
 	perServer map[string]int64
-	paths     bool // some requests name no server
+	paths     bool   // some requests name no server
+	host      string // the first that a line names
+	hosts     bool   // another line names another
 }
 
 // OpenList reads a file of requests through, so that its mistakes and its servers
@@ -145,6 +148,8 @@ func (l *List) survey(ctx context.Context) error {
 		} else {
 			l.kept = nil
 		}
+		l.host = cmp.Or(l.host, q.host)
+		l.hosts = l.hosts || q.host != "" && q.host != l.host
 		if q.server == "" {
 			l.paths = true
 		} else if len(l.perServer) <= mostNodes {
@@ -152,7 +157,7 @@ func (l *List) survey(ctx context.Context) error {
 		}
 	}
 	if errors.Is(r.err, errIsLog) {
-		l.Log, l.kept, l.paths = true, nil, false
+		l.Log, l.kept, l.paths, l.host, l.hosts = true, nil, false, "", false
 		clear(l.perServer)
 		return l.survey(ctx)
 	}
@@ -198,6 +203,9 @@ func (s *Survey) LeftOut() (notes []string) {
 // Damaged reports whether requests are missing because their lines are unreadable. Each log has
 // some such lines, since it also records what clients sent that was no request.
 func (s *Survey) Damaged() bool { return s.Unreadable > 0 && (!s.Log || s.Unreadable > s.Requests) }
+
+// Host returns the first host that a line names, or "", and whether other lines name others.
+func (l *List) Host() (first string, several bool) { return l.host, l.hosts }
 
 func (l *List) servers() []string { return slices.Sorted(maps.Keys(l.perServer)) }
 

@@ -40,8 +40,8 @@ func parseTime(text string) time.Time {
 	return time.Time{}
 }
 
-// lastTime returns the last time among some words. Earlier ones are those of syslog or Docker.
-func lastTime(words []string) time.Time {
+// lastTime returns the last time among some words, and its first word. Earlier ones are those of syslog or Docker.
+func lastTime(words []string) (t time.Time, first string) {
 	for i, word := range slices.Backward(words) {
 		beginsWithDate := len(word) >= len(time.DateOnly) && isNumber(word[:2]) && (word[2] == '/' || word[4] == '-' || word[4] == '/')
 		if !beginsWithDate {
@@ -51,10 +51,10 @@ func lastTime(words []string) time.Time {
 			word += " " + words[i+1]
 		}
 		if t := parseTime(word); !t.IsZero() {
-			return t
+			return t, words[i]
 		}
 	}
-	return time.Time{}
+	return time.Time{}, ""
 }
 
 func isZone(word string) bool { return len(word) == len("+0000") && (word[0] == '+' || word[0] == '-') }

@@ -77,6 +77,7 @@ func parseFields(f fields) (e entry, err error) {
 	}
 	status, line, target := f.first(statusKeys), f.first(lineKeys), f.target()
 	e.time = parseTime(strings.Trim(f.first(timeKeys), "[]"))
+	e.host = plainHost(f.host())
 	switch {
 	case f["msg"] == "request" && status == "":
 		err = errCut
@@ -129,7 +130,7 @@ func parseJSON(prefix, text string) (e entry, err error) {
 		f["logger"] = words[i]
 	}
 	if e, err = parseFields(f); e.time.IsZero() {
-		e.time = lastTime(words)
+		e.time, _ = lastTime(words)
 	}
 	return e, err
 }
@@ -184,10 +185,10 @@ func unquote(raw []byte) string {
 // those of the journal, are ignored.
 func logfmtFields(text string) fields {
 	f := fields{}
-	for f["outcome"] == "" { // the last of edgecache's keys that a replay needs
+	for {
 		key, rest, found := strings.Cut(text, "=")
 		if !found {
-			break
+			return f
 		}
 		var value string
 		if quoted, err := strconv.QuotedPrefix(rest); err == nil && rest[0] == '"' {
@@ -198,7 +199,6 @@ func logfmtFields(text string) fields {
 		}
 		f[key[strings.LastIndexByte(key, ' ')+1:]] = value
 	}
-	return f
 }
 
 // isLTSV reports whether a line has labelled values between tabs, with a status among them.

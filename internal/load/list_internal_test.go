@@ -198,6 +198,7 @@ func FuzzList(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+	p.keepsHosts = true
 	f.Fuzz(func(t *testing.T, text string, log bool) {
 		r := newReader(strings.NewReader(strings.ReplaceAll(text, "@", "@absent-\x00")), ListOptions{Writes: true}) // so that no file is read
 		r.Log = log

@@ -67,7 +67,7 @@ func parseLog(text string) (entry, error) {
 	case isLTSV(text):
 		return parseFields(ltsvFields(text))
 	}
-	text = withoutCaptures(text)
+	text, captures := cutCaptures(text)
 	head, _, hasRequest := strings.Cut(text, " HTTP/")
 	head, _, quoteAfterTime := strings.Cut(head, `] "`)
 	object := strings.Index(head, `{"`)
@@ -77,7 +77,7 @@ func parseLog(text string) (entry, error) {
 	case strings.Contains(head, " msg="):
 		return parseFields(logfmtFields(text))
 	case hasRequest:
-		return parseText(text)
+		return parseText(text, captures)
 	case !strings.Contains(text, " "): // a URL or a path, which needs no further search
 		return entry{}, errLine
 	case serverMessage.MatchString(head):
@@ -102,7 +102,7 @@ func isMethod(text string) bool {
 	return text != "" && text != "CONNECT" && strings.Trim(text, methodLetters) == ""
 }
 
-// setURL sets the target, and the server if the text has one.
+// setURL sets the target, and the server and the host if the text has them.
 func (e *entry) setURL(text string) error {
 	if strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' }) {
 		return errSpace
@@ -118,6 +118,7 @@ func (e *entry) setURL(text string) error {
 		case err != nil || u.Hostname() == "":
 			return errURL
 		}
+		e.host = plainHost(u.Host)
 		e.server, text = strings.ToLower(text[:end]), "/"+strings.TrimPrefix(text[end:], "/")
 	}
 	if !strings.HasPrefix(text, "/") {
@@ -128,7 +129,7 @@ func (e *entry) setURL(text string) error {
 }
 
 // setLogged sets the request of a line of a log. Any client may have written a
-// server there, so that is dropped.
+// server there, so that is only sent as Host, and gets no connection.
 func (e *entry) setLogged(method, target, status string) error {
 	if !isMethod(method) {
 		return errMethod

@@ -16,6 +16,7 @@ type request struct {
 	line   int
 	method string // "": that of the options
 	server string // scheme://host; "": the line names none
+	host   string // that the line names, for the header Host; "": none
 	target string // path and query, as in a request line
 	header http.Header
 	body   []byte
@@ -28,7 +29,7 @@ type request struct {
 }
 
 func (q *request) size() int {
-	n := requestBytes + len(q.server) + len(q.target) + len(q.body)
+	n := requestBytes + len(q.server) + len(q.host) + len(q.target) + len(q.body)
 	for name, values := range q.header {
 		for _, value := range values {
 			n += requestBytes + len(name) + len(value)

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"net/http"
 	"regexp"
 	"strconv"
@@ -10,7 +11,7 @@ import (
 
 // parseText reads a line that has a request like GET /path HTTP/1.1 somewhere. Servers and their
 // operators put the status and the time in different places around it, so those are found by their form.
-func parseText(text string) (e entry, err error) {
+func parseText(text, captures string) (e entry, err error) {
 	before, method, target, after := cutRequest(text)
 	switch {
 	case strings.Contains(before, `, request: "`): // nginx's error log, whose requests are in the access log too
@@ -21,20 +22,23 @@ func parseText(text string) (e entry, err error) {
 		return e, errCut
 	}
 	left := wordsOf(before)
-	var status string
+	var status, host, when string
+	if e.time, when = lastTime(left); e.time.IsZero() {
+		e.time, _ = lastTime(wordsOf(after))
+	}
 	var took time.Duration
 	if i := haproxyTimers(left); i >= 0 {
 		target, status, took = unescape(target, "#"), left[i+1], haproxyDuration(left[i])
+		host = capturedHost(captures)
 	} else {
 		target, status, took = unescapeQuoted(target), statusAround(left, firstWord(after)), traefikDuration(after)
-	}
-	if e.time = lastTime(left); e.time.IsZero() {
-		e.time = lastTime(wordsOf(after))
+		host = cmp.Or(hostBefore(before, when), hostAfter(after))
 	}
 	// HAProxy and Traefik give the start of a request, but write their lines in the order of the ends.
 	if !e.time.IsZero() {
 		e.time = e.time.Add(took)
 	}
+	e.host = plainHost(host)
 	err = e.setLogged(method, target, status)
 	return e, err
 }
@@ -50,15 +54,15 @@ func cutRequest(text string) (before, method, target, after string) {
 	return before, head[len(before):space], head[space+1:], strings.TrimLeft(after, "0123456789.")
 }
 
-// withoutCaptures drops the headers that HAProxy logs in braces before the request, where
+// cutCaptures takes out the headers that HAProxy logs in braces before the request, where
 // a client's text could be taken for the request. HAProxy escapes each quote in them.
-func withoutCaptures(text string) string {
+func cutCaptures(text string) (line, captures string) {
 	head, rest, quoted := strings.Cut(text, `"`)
 	if !quoted || !strings.HasSuffix(head, "} ") {
-		return text
+		return text, ""
 	}
-	head, _, _ = strings.Cut(head, "{")
-	return head + `"` + rest
+	head, captures, _ = strings.Cut(head, "{")
+	return head + `"` + rest, captures
 }
 
 // serverMessage matches the end of a time and the level in a message of nginx, or of Traefik with or without colours.

@@ -6,8 +6,8 @@
 // from when it was sent. So if the server stalls, the requests that had to wait
 // for that show it too.
 //
-//   - names.go chooses names, and list.go reads requests from a file. schedule.go
-//     says when they are due, and request.go writes them.
+//   - names.go chooses names, and list.go reads requests from a file, with their hosts
+//     from list_host.go. schedule.go says when they are due, and request.go writes them.
 //   - caller.go makes the requests of one connection, and answer.go reads the
 //     answers. tally.go counts them.
 //   - loop_linux.go drives many connections at once, and sockets.go is for TLS and

@@ -164,8 +164,9 @@ func (o *Options) plan() (*plan, error) {
 	}
 	p := &plan{mix: o.Mix, texts: o.Names, total: o.Mix[Lookup] + o.Mix[Batch] + o.Mix[Watch], method: cmp.Or(o.Method, "GET"), body: o.Body}
 	if o.Once {
-		p.replay, p.warmsURLs = newReplay(), o.warms() && !o.NeedsNames()
+		p.replay, p.warmsURLs = newReplay(), o.warms() && o.List != nil
 	}
+	p.keepsHosts = o.KeepsHosts()
 	var err error
 	if p.lookup, err = parseTarget(o.URL, o.Token, o.header()); err != nil {
 		return nil, err
@@ -191,6 +192,15 @@ func (o *Options) plan() (*plan, error) {
 	}
 	p.picker = newPicker(len(p.names), o.Zipf)
 	return p, nil
+}
+
+// KeepsHosts reports whether the hosts in the file are sent as Host. Options.Header overrules them. The URLs of
+// a single server move to another with their Host, but those of several would merge.
+func (o *Options) KeepsHosts() bool {
+	if o.List == nil || o.byServer || o.Header["Host"] != nil {
+		return false
+	}
+	return o.List.hosts || o.List.Log && o.List.host != ""
 }
 
 // warms reports whether the test is one pass over a list. Unlike a log, that says nothing of what clients read.

@@ -38,7 +38,7 @@ type replay struct {
 	pass    Pass
 	sent    int64
 	reached time.Duration            // in the log
-	fetched map[uint64]time.Duration // by the hash of a target
+	fetched map[uint64]time.Duration // by the hash of a host and a target
 	skipped uint64                   // a URL is followed if its hash has none of these bits
 	late    uint64                   // hits that would have been misses
 	early   uint64                   // first reads that found a copy from before the pass
@@ -49,7 +49,7 @@ func newReplay() *replay {
 }
 
 // count counts a request. q is nil for a name, and a if the request failed and left no copy.
-func (r *replay) count(q *request, method string, a *answer) {
+func (r *replay) count(q *request, method, host string, a *answer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if q != nil && q.logged {
@@ -89,7 +89,7 @@ func (r *replay) count(q *request, method string, a *answer) {
 		r.pass.Copies++
 	}
 	if q != nil && q.logged {
-		r.followLocked(maphash.String(r.seed, q.target), q.at, a)
+		r.followLocked(maphash.Comparable(r.seed, [2]string{host, q.target}), q.at, a)
 	}
 }
 

@@ -52,6 +52,7 @@ type target struct {
 	server
 	header        http.Header
 	head          string // header as it is sent
+	hostless      string // head without Host
 	before, after string // around the name in the path
 	fixed         bool   // the path has no place for a name
 }
@@ -84,7 +85,7 @@ func parseTarget(address, token string, header http.Header) (target, error) {
 		own.Set("Authorization", "Bearer "+token)
 	}
 	t := target{header: overlay(own, header), fixed: !strings.Contains(path, Placeholder)}
-	t.head = headText(t.header)
+	t.head, t.hostless = headText(t.header), headText(overlay(t.header, http.Header{"Host": nil}))
 	t.before, t.after, _ = strings.Cut(path, Placeholder)
 	if strings.Contains(t.after, Placeholder) {
 		return target{}, fmt.Errorf("%q: %s is allowed once", ShownURL(address), Placeholder)
@@ -139,7 +140,8 @@ type plan struct {
 	body   []byte
 	replay *replay // nil unless the test is one pass
 
-	warmsURLs bool // the test is one pass over URLs or paths, and over no log
+	keepsHosts bool // see [Options.KeepsHosts]
+	warmsURLs  bool // the test is one pass over a file that is no log
 }
 
 // A Mix has the share of each kind among the requests. The shares may have any
@@ -195,6 +197,14 @@ func (p *plan) methodOf(it item) string {
 	return p.method
 }
 
+// hostOf returns the Host that replaces that of the URL, or "". A target's own header comes first. q may be nil.
+func (p *plan) hostOf(q *request) string {
+	if !p.keepsHosts || q == nil || q.header["Host"] != nil {
+		return ""
+	}
+	return q.host
+}
+
 // write appends a request to dst.
 func (p *plan) write(dst *bytes.Buffer, it item, r *rand.Rand) {
 	switch it.kind {
@@ -214,14 +224,19 @@ func (p *plan) write(dst *bytes.Buffer, it item, r *rand.Rand) {
 
 func (p *plan) writeLookup(dst *bytes.Buffer, it item) {
 	t, method := &p.lookup, p.methodOf(it)
-	head, body := t.head, p.body
+	head, body, host := t.head, p.body, p.hostOf(it.request)
 	dst.WriteString(method)
 	dst.WriteByte(' ')
 	if q := it.request; q != nil {
 		dst.WriteString(strings.TrimSuffix(t.before, "/"))
 		dst.WriteString(q.target)
-		if q.header != nil {
+		switch {
+		case q.header != nil && host != "":
+			head = headText(overlay(overlay(t.header, q.header), http.Header{"Host": nil}))
+		case q.header != nil:
 			head = headText(overlay(t.header, q.header))
+		case host != "":
+			head = t.hostless
 		}
 		if q.body != nil || isRead(q.method) {
 			body = q.body
@@ -234,6 +249,11 @@ func (p *plan) writeLookup(dst *bytes.Buffer, it item) {
 		dst.WriteString(t.after)
 	}
 	dst.WriteString(head)
+	if host != "" {
+		dst.WriteString("Host: ")
+		dst.WriteString(host)
+		dst.WriteString("\r\n")
+	}
 	if len(body) > 0 || !isRead(method) {
 		writeLength(dst, len(body))
 	}

@@ -87,7 +87,7 @@ func TestAQuickReplayDoesNotFlatter(t *testing.T) {
 			q := &request{logged: true, target: fmt.Sprint("/", url)}
 			for minute := range tc.minutes {
 				q.at = time.Duration(minute) * time.Minute
-				r.count(q, "GET", &answer{told: true, asked: minute == 0, ttl: 298, age: 2})
+				r.count(q, "GET", "", &answer{told: true, asked: minute == 0, ttl: 298, age: 2})
 			}
 		}
 		p := r.result(&Options{List: &List{Survey: Survey{SpanS: 1}}}, &Result{Seconds: 1})
@@ -100,7 +100,7 @@ func TestAQuickReplayDoesNotFlatter(t *testing.T) {
 func TestCopiesFromBeforeAReplayDoNotCount(t *testing.T) {
 	r := newReplay()
 	for range 4 {
-		r.count(&request{logged: true, target: "/a"}, "GET", &answer{told: true, ttl: 60})
+		r.count(&request{logged: true, target: "/a"}, "GET", "", &answer{told: true, ttl: 60})
 	}
 	if p := r.result(&Options{List: &List{Survey: Survey{SpanS: 1}}}, &Result{Seconds: 1}); p.Hits != 4 || *p.LogHits != 3 || p.Copies != 3 {
 		t.Errorf("%+v, %d at the pace of the log", p, *p.LogHits)

@@ -33,3 +33,22 @@ func TestTheAccessLogHasEachRequestAndNoSecret(t *testing.T) {
 		t.Error(log)
 	}
 }
+
+func TestTheAccessLogHasTheHostIfThatTellsEntriesApart(t *testing.T) {
+	for _, preserved := range []bool{false, true} {
+		n := start(t, answers("hello", forAnHour), func(c *config) { c.mirror.PreserveHost, c.mirror.ServerNames = preserved, []string{"shop.example"} })
+		n.setup.LogsAccess = true
+		n.Move(n.setup)
+		n.dial().send("GET /a HTTP/1.1\r\nHost: shop.example\r\n\r\n").reply("GET")
+		var log string
+		testkit.Until(t, "the log has the request", func() bool {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			log = n.log.String()
+			return strings.Contains(log, "path=/a ")
+		})
+		if strings.Contains(log, " host=shop.example\n") != preserved {
+			t.Errorf("with preserve_host %v: %s", preserved, log)
+		}
+	}
+}

@@ -50,3 +50,6 @@ func loadHints(r *load.Result, tokenWithheld bool) (hints []string) {
 	}
 	return hints
 }
+
+// refusesHost reports whether a failure is how a mirror answers to a Host that it does not know.
+func refusesHost(f load.Failure) bool { return f.Reason == "status 403" || f.Reason == "status 421" }

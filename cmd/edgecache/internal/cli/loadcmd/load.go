@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -144,6 +145,7 @@ func run(g *cli.Globals, cmd *cobra.Command, f *loadFlags) error {
 	if o.TLS, err = g.TLSConfig(); err != nil {
 		return err
 	}
+	settleHost(cmd.Context(), g, o)
 	o.Progress, o.Every = loadProgress(g), max(time.Second, (o.Lasts()/30).Truncate(time.Second))
 	before := mirrorCounts(g, cmd.Context(), f)
 	var result *load.Result
@@ -158,6 +160,9 @@ func run(g *cli.Globals, cmd *cobra.Command, f *loadFlags) error {
 	result.Interrupted = cmd.Context().Err() != nil
 	for _, hint := range loadHints(result, g.Token != "" && o.Token == "") {
 		fmt.Fprintln(g.Stderr, hint)
+	}
+	if o.KeepsHosts() && slices.ContainsFunc(result.All.Failures, refusesHost) {
+		fmt.Fprintln(g.Stderr, "each request has its line's host: add those to the mirror's server_names, or replace them all with -H 'Host: localhost'")
 	}
 	out := JSON{Result: result, Coverage: forecast(g, cmd.Context(), f, result, before)}
 	return errors.Join(f.save(result), printLoad(g, out, old, limits))
