@@ -6,7 +6,8 @@
 //	edgecache:///web?tag=v2&zone=eu-1&port=grpc          some of the instances
 //
 // Without the parameter port, the resolver takes the endpoint of an instance whose
-// protocol or name is grpc, or else its main one.
+// protocol is grpc, or whose name is grpc or like grpc-api. Without one, it takes the port
+// in the metadata gRPC_port, or else the main endpoint.
 //
 // For nodes that want a token or TLS, give [New] a client, and pass the result to
 // [google.golang.org/grpc.WithResolvers].

@@ -66,21 +66,56 @@ func endpoint(in *client.Instance, address string, instances int) resolver.Endpo
 	return weight.Set(e, weight.EndpointInfo{Weight: uint32(max(hundredths, 1))})
 }
 
+// grpcMarks are the ways in which registries mark an endpoint for gRPC, the surest first. Many give
+// only names to ports. Istio's convention for those is PROTOCOL-SUFFIX, and grpc-web is another protocol.
+var grpcMarks = []func(protocol, name string) bool{
+	func(protocol, _ string) bool { return protocol == "grpc" || protocol == "grpcs" },
+	func(_, name string) bool { return name == "grpc" || name == "grpcs" },
+	func(_, name string) bool {
+		return strings.HasPrefix(name, "grpc-") && !strings.HasPrefix(name+"-", "grpc-web-")
+	},
+	func(protocol, _ string) bool { return protocol == "kubernetes.io/h2c" },
+}
+
 // preferGRPC makes an endpoint for gRPC the main one of an instance. Kratos, for
-// example, may list its HTTP server first. Many registries give only names to ports.
+// example, may list its HTTP server first, and Spring registers only that.
 func preferGRPC(in *client.Instance) {
-	at := slices.IndexFunc(in.Endpoints, func(e client.Endpoint) bool { return e.Protocol == "grpc" })
-	if at < 0 {
-		at = slices.IndexFunc(in.Endpoints, func(e client.Endpoint) bool { return e.Name == "grpc" })
-	}
-	if at < 0 || in.Protocol == "grpc" {
+	if in.Protocol == "grpc" {
 		return
 	}
-	e := in.Endpoints[at]
-	if e.Address != "" || e.URL != "" {
-		in.Address = e.Address
+	for _, marks := range grpcMarks {
+		at := slices.IndexFunc(in.Endpoints, func(e client.Endpoint) bool { return marks(e.Protocol, strings.ToLower(e.Name)) })
+		if at < 0 {
+			continue
+		}
+		e := in.Endpoints[at]
+		if e.Address != "" || e.URL != "" {
+			in.Address = e.Address
+		}
+		in.Port, in.Protocol, in.TLS, in.URL = e.Port, e.Protocol, e.TLS, e.URL
+		return
 	}
-	in.Port, in.Protocol, in.TLS, in.URL = e.Port, e.Protocol, e.TLS, e.URL
+	if port := notedPort(in); port != 0 && in.Address != "" {
+		in.Port, in.Protocol, in.URL = port, "grpc", ""
+	}
+}
+
+// portKeys are the keys under which instances note their port for gRPC. The first two are Spring's.
+var portKeys = []string{"gRPC_port", "gRPC.port", "grpc_port", "grpc.port", "grpc-port"}
+
+// notedPort returns the port for gRPC from an instance's metadata, or 0. In Consul, metadata may
+// also be tags of the form key=value.
+func notedPort(in *client.Instance) uint16 {
+	for _, key := range portKeys {
+		value := in.Metadata[key]
+		if at := slices.IndexFunc(in.Tags, func(tag string) bool { return strings.HasPrefix(tag, key+"=") }); value == "" && at >= 0 {
+			value = in.Tags[at][len(key)+1:]
+		}
+		if port, err := strconv.ParseUint(value, 10, 16); err == nil {
+			return uint16(port)
+		}
+	}
+	return 0
 }
 
 // addressOf returns the address that gRPC can connect to, or "" if the registry

@@ -54,3 +54,22 @@ func TestAnEndpointForGRPCIsPreferredUnlessTheTargetNamesAPort(t *testing.T) {
 		r.Close()
 	}
 }
+
+func TestTheUsualMarksOfAPortForGRPC(t *testing.T) {
+	t.Parallel()
+	for marks, want := range map[string]string{
+		`"endpoints":[{"name":"grpc-web","port":81},{"name":"grpc-web-ui","port":82},{"name":"gRPC-API","port":90}]`: "90",
+		`"endpoints":[{"name":"grpc-admin","port":81},{"name":"grpc","port":90}]`:                                    "90",
+		`"endpoints":[{"name":"api","protocol":"kubernetes.io/h2c","port":90}]`:                                      "90",
+		`"endpoints":[{"name":"grpc-web","port":81}]`:                                                                "80",
+		`"metadata":{"gRPC_port":"90"}`:                                                                              "90",
+		`"metadata":{"gRPC.port":"90"}`:                                                                              "90",
+		`"metadata":{"gRPC_port":"-1"}`:                                                                              "80",
+		`"tags":["v1","gRPC_port=90"]`:                                                                               "90",
+	} {
+		n := startFake(t, web(0, `{"id":"a","address":"10.0.0.1","port":80,`+marks+`}`))
+		l, r := resolve(t, at(n), "edgecache:///web")
+		l.sees(t, "10.0.0.1:"+want, "")
+		r.Close()
+	}
+}
