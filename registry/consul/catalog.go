@@ -30,7 +30,29 @@ type placement struct {
 	on      *machine
 	service []byte
 	checks  [][]byte
+	plain   bool // the service has only plainFields
 }
+
+// plainFields are the fields of a service that the dump is known to show as /v1/health/service does. One
+// sample cannot prove that of others. For a service with Ports, for example, only the latter fills in Port.
+var plainFields = []string{
+	"Kind", "ID", "Service", "Tags", "Address", "TaggedAddresses", "Meta", "Port", "SocketPath", "Weights", "EnableTagOverride",
+	"Locality", "Proxy", "Connect", "Namespace", "Partition", "PeerName", "CreateIndex", "ModifyIndex",
+}
+
+func isPlain(service []byte) bool {
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(service, &fields) // it has been read as an object
+	for name := range fields {
+		if !slices.Contains(plainFields, name) {
+			return false
+		}
+	}
+	return true
+}
+
+// isUnknown reports whether only Consul can tell how the instance looks in its answer.
+func (p placement) isUnknown() bool { return p.on.text == nil || !p.plain }
 
 // A withText is a value together with the compact JSON that it was read from.
 type withText[T any] struct {
@@ -71,7 +93,7 @@ func (o *Options) readCatalog(dump io.Reader) (*catalog, []*machine, error) {
 		machines = append(machines, m)
 		for _, s := range n.Services {
 			if name := strings.ToLower(s.value.Service); o.selectsTags(s.value.Tags) {
-				c.services[name] = append(c.services[name], placement{m, withList(s.text, "Tags"), checks[strings.ToLower(s.value.ID)]})
+				c.services[name] = append(c.services[name], placement{m, withList(s.text, "Tags"), checks[strings.ToLower(s.value.ID)], isPlain(s.text)})
 			}
 		}
 	})
@@ -110,7 +132,7 @@ func describe(machines []*machine, list []byte) error {
 func (c *catalog) body(name string) []byte {
 	var elements [][]byte
 	for _, p := range c.services[strings.ToLower(name)] {
-		if p.on.text == nil {
+		if p.isUnknown() {
 			return nil
 		}
 		checks := bytes.Join(slices.Concat(p.on.checks, p.checks), []byte(","))
@@ -134,7 +156,7 @@ func (c *catalog) samples(n int) []string {
 	var checked, others []string
 	for _, name := range slices.Sorted(maps.Keys(c.services)) {
 		switch list := c.services[name]; {
-		case slices.ContainsFunc(list, func(p placement) bool { return p.on.text == nil }):
+		case slices.ContainsFunc(list, placement.isUnknown):
 		case len(list[0].checks) > 0:
 			checked = append(checked, name)
 		default:
@@ -143,4 +165,14 @@ func (c *catalog) samples(n int) []string {
 	}
 	all := append(checked, others...)
 	return all[:min(n, len(all))]
+}
+
+// hasPlain reports whether any instance has only plainFields.
+func (c *catalog) hasPlain() bool {
+	for _, list := range c.services {
+		if slices.ContainsFunc(list, func(p placement) bool { return p.plain }) {
+			return true
+		}
+	}
+	return false
 }

@@ -153,6 +153,9 @@ func (s *Source) askConsul(ctx context.Context, r read) (*answer, error) {
 // verify compares one service of a download with Consul's own answer, byte for byte. The dump is
 // not documented, and another version of Consul may write it otherwise.
 func (s *Source) verify(ctx context.Context, d *download) error {
+	if len(d.services) > 0 && !d.hasPlain() {
+		return s.unreadable(errDiffers)
+	}
 	for _, name := range d.samples(sampleTries) {
 		a, err := s.askConsul(ctx, s.healthRead(name, registry.Revision{}))
 		if err != nil {

@@ -102,6 +102,27 @@ func TestADownloadThatCannotBeBelievedIsNotTriedAgain(t *testing.T) {
 	}
 }
 
+// Consul fills in the Port of a service with Ports for /v1/health/service, but not for the dump.
+func TestADownloadLeavesOutAServiceWithAFieldOfItsOwn(t *testing.T) {
+	t.Parallel()
+	s, src, names := startWithMany(t, nil)
+	s.Put(consultest.Instance{Name: "a-ports", Node: "many", Port: 8080, Check: &consultest.Check{Status: consultest.Passing}}) // it would be the first sample
+	s.Put(consultest.Instance{Name: "z-ports", Node: "many", Port: 8080})
+	s.SetFault(onDump(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		answer := httptest.NewRecorder()
+		next.ServeHTTP(answer, r)
+		w.Header().Set("X-Consul-Index", answer.Header().Get("X-Consul-Index"))
+		_, _ = w.Write(bytes.ReplaceAll(answer.Body.Bytes(), []byte(`"Port":8080`), []byte(`"Ports":[{"Name":"http","Port":8080,"Default":true}]`)))
+	}, consultest.Delay(0)))
+	all := mustDownload(t, src)
+	for _, name := range []string{"a-ports", "z-ports"} {
+		if rec, err := all.Lookup(t.Context(), name, nil); err == nil || errors.Is(err, registry.ErrNotFound) {
+			t.Errorf("%s: %v, %v, but only Consul can tell", name, rec, err)
+		}
+	}
+	answersAsLookups(t, src, all, names)
+}
+
 func TestADownloadLeavesOutANodeThatChangesMeanwhile(t *testing.T) {
 	t.Parallel()
 	s, src, names := startWithMany(t, nil)
