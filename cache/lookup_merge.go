@@ -104,7 +104,7 @@ func unite(key registry.Key, kind registry.Kind, parts []*registry.Record) *regi
 }
 
 // uniteInstances gives out the instances of the parts. Their ids get the name of
-// their part as a prefix. Of those with the same address and port, the earliest
+// their part as a prefix. Of parts with the same address and port, the earliest
 // wins. If there are more than a record may have, the last ones are left out and
 // noted as a data error.
 func uniteInstances(out *registry.Record, parts []*registry.Record) {
@@ -113,7 +113,7 @@ func uniteInstances(out *registry.Record, parts []*registry.Record) {
 		port    uint16
 	}
 	var documented *registry.Record // the part whose document out has, in which its spans stay valid
-	taken, tooMany := map[place]bool{}, 0
+	taken, tooMany := map[place]*registry.Record{}, 0
 	for _, p := range parts {
 		if documented == nil && p.Document != nil {
 			documented = p
@@ -122,10 +122,10 @@ func uniteInstances(out *registry.Record, parts []*registry.Record) {
 			in := p.Instances[i]
 			if main := in.Main(); main.Address != "" {
 				at := place{main.Address, main.Port}
-				if taken[at] {
+				if owner := taken[at]; owner != nil && owner != p {
 					continue
 				}
-				taken[at] = true
+				taken[at] = p
 			}
 			if len(out.Instances) == registry.MaxInstances {
 				tooMany++

@@ -29,23 +29,18 @@ func noInstanceError(dataErrors []DataError) error {
 }
 
 // Check brings the record's endpoints into the form in which they are served.
-// It leaves out instances that nobody could connect to or whose id is taken,
-// and notes a data error for each. It marks the revision of a record with data errors. It
-// returns an error if the record had instances and none is left. Call it before sealing a record of a registry.
+// It leaves out instances that nobody could connect to, notes a data error for each, and calls
+// [Record.DropRepeats]. It marks the revision of a record with data errors. It returns an error if
+// the record had instances and none is left. Call it before sealing a record of a registry.
 func (r *Record) Check() error {
-	seen := make(map[string]struct{}, len(r.Instances))
 	r.Instances = slices.DeleteFunc(r.Instances, func(in Instance) bool {
 		err := in.check()
-		if _, taken := seen[in.ID]; err == nil && taken {
-			err = errors.New("its id is taken by an earlier one")
-		}
 		if err != nil {
 			r.DataErrors = append(r.DataErrors, DataError{fmt.Sprintf("instance %q", in.ID), err})
-			return true
 		}
-		seen[in.ID] = struct{}{}
-		return false
+		return err != nil
 	})
+	r.DropRepeats()
 	if len(r.Instances) == 0 && len(r.DataErrors) > 0 {
 		return noInstanceError(r.DataErrors)
 	}

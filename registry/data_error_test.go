@@ -35,9 +35,9 @@ func TestValuesAreReadAsTheyWereMeant(t *testing.T) {
 
 func TestWhatCannotBeReadCostsItselfAlone(t *testing.T) {
 	list, unread, err := registry.ReadRecords([]byte(`{"services":[
-		{"name":"a","instances":[{"address":"h","port":808080},{"address":"i","port":80},{"adress":"j"},{"address":"i","port":80}]},
+		{"name":"a","instances":[{"address":"h","port":808080},{"address":"i","port":80},{"adress":"j"},{"id":"i:80","address":"k"}]},
 		{"name":"b","instances":[{"address":"h","port":-1}]},
-		{"name":"c","colour":"red"}, 7, {"instances":[]}, {"name":"a"},
+		{"name":"c","colour":"red"}, 7, {"instances":[]},
 		{"name":"d","instances":[]}]}`))
 	if err != nil {
 		t.Fatal(err)
@@ -62,7 +62,6 @@ func TestWhatCannotBeReadCostsItselfAlone(t *testing.T) {
 		`not "c": services[2].colour: unknown field`,
 		`not "": services[3]: an object expected, found a number`,
 		`not "": services[4]: name expected`,
-		`not "a": services[5]: name "a" is taken by service 0 of the list`,
 	}
 	if !slices.Equal(told, want) {
 		t.Errorf("told\n%s\nwant\n%s", strings.Join(told, "\n"), strings.Join(want, "\n"))

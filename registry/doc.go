@@ -58,6 +58,7 @@
 //
 //	record.go, instance.go, endpoint.go          a record, its instances, health and endpoints
 //	document*.go, metadata.go, weighting.go      its documents, metadata and weights
+//	repeat.go                                    instances and names that a registry repeats
 //	key.go, key_any.go, glob*.go                 names and their length limit; patterns
 //	source.go, changes.go, write.go, feed.go     what an adapter or a feed implements
 //	call.go, pace.go, spare.go                   what a source may ask of its context, or tell it

@@ -55,8 +55,8 @@ func recordOf(name string, data []byte, lax bool) (*Record, error) {
 	return p.record()
 }
 
-// ParseRecords reads a list of records, bare or as {"services": […]}. A
-// repeated name is an error.
+// ParseRecords reads a list of records, bare or as {"services": […]}. A name may
+// have several rows, see [Unite].
 func ParseRecords(data []byte) ([]*Record, error) {
 	p, err := newParser(data)
 	if err != nil {
@@ -105,20 +105,14 @@ func (p *parser) list() ([]*Record, error) {
 
 func (p *parser) records() ([]*Record, error) {
 	var list []*Record
-	at := map[string]int{}
-	err := p.array(func(i int) error {
+	err := p.array(func(int) error {
 		start := p.pos
 		dataError, err := p.part(func() error {
 			r, err := p.record()
-			if err != nil {
-				return err
+			if err == nil {
+				list = append(list, r)
 			}
-			if first, twice := at[r.Key.Name]; twice {
-				return p.errorf("name %q is taken by service %d of the list", r.Key.Name, first)
-			}
-			at[r.Key.Name] = i
-			list = append(list, r)
-			return nil
+			return err
 		})
 		if dataError != nil {
 			p.unread = append(p.unread, Unread{nameIn(p.data[start:p.pos]), *dataError})
@@ -193,25 +187,7 @@ func (p *parser) record() (*Record, error) {
 }
 
 func (p *parser) instances() ([]Instance, error) {
-	const few = 16 // up to this many, a search of the list is faster than a map
-	var list []Instance
-	var at map[string]int // the ids of a longer list
-	taken := func(id string) int {
-		if len(list) < few {
-			return indexOfID(list, id)
-		}
-		if at == nil {
-			at = make(map[string]int, 2*few)
-			for i := range list {
-				at[list[i].ID] = i
-			}
-		}
-		if first, twice := at[id]; twice {
-			return first
-		}
-		at[id] = len(list)
-		return -1
-	}
+	var all roster
 	err := p.array(func(i int) error {
 		if i >= MaxInstances {
 			return p.errorf("more than %d instances", MaxInstances)
@@ -221,13 +197,12 @@ func (p *parser) instances() ([]Instance, error) {
 			if err != nil {
 				return err
 			}
-			if first := taken(in.ID); first >= 0 {
-				return p.errorf("id %q is taken by instance %d", in.ID, first)
+			if all.list == nil {
+				all.list = make([]Instance, 0, 8)
 			}
-			if list == nil {
-				list = make([]Instance, 0, 8)
+			if owner := all.add(&in); owner >= 0 {
+				return p.errorf("id %q is taken by instance %d", in.ID, owner)
 			}
-			list = append(list, in)
 			return nil
 		})
 		if dataError != nil {
@@ -235,7 +210,7 @@ func (p *parser) instances() ([]Instance, error) {
 		}
 		return err
 	})
-	return list, err
+	return all.list, err
 }
 
 func (p *parser) instance() (Instance, error) {
@@ -337,7 +312,17 @@ func (p *parser) version() (v Version, err error) {
 	return v, err
 }
 
-// metadata reads an object of strings. It keeps other values as compact JSON.
+// ParseMetadata reads a JSON object. Values other than strings keep their text, without white space,
+// so a number keeps all its digits. A key whose value is null is left out.
+func ParseMetadata(data []byte) (Metadata, error) {
+	p, err := newParser(data)
+	if err != nil || p.null() {
+		return nil, err
+	}
+	return p.metadata()
+}
+
+// metadata reads what [ParseMetadata] does.
 func (p *parser) metadata() (Metadata, error) {
 	var m Metadata
 	err := p.members(func(key string) error {
@@ -367,13 +352,4 @@ func (p *parser) metadata() (Metadata, error) {
 		}
 	}
 	return m, nil
-}
-
-func indexOfID(list []Instance, id string) int {
-	for i := range list {
-		if list[i].ID == id {
-			return i
-		}
-	}
-	return -1
 }

@@ -137,7 +137,7 @@ func TestParseRecordNamesWhatIsWrong(t *testing.T) {
 		{instance(`"url":"http://a b/"`), `instances[1]: url "http://a b/": it has a space or an invisible character`},
 		{instance(`"endpoints":[{"name":"a"}]`), `instances[1]: endpoint "a": address or url expected`},
 		{instance(`"endpoints":[{"adress":"a"}]`), `instances[1].endpoints[0].adress: unknown field, did you mean address?`},
-		{instance(`"address":"h"`), `instances[1]: id "h" is taken by instance 0`},
+		{instance(`"id":"h","address":"i"`), `instances[1]: id "h" is taken by instance 0`},
 		{instance(`"address":"i","health":"ok"`), `instances[1].health: health "ok": one of [unknown passing warning draining critical maintenance] expected`},
 		{instance(`"address":"i","weight":-0.5`), "instances[1].weight: -0.5: a number from 0 to 42949672 expected"},
 		{instance(`"address":"i","registered":"today"`), `instances[1].registered: "today": an RFC 3339 time expected, as in 2026-01-31T12:00:00Z`},
@@ -186,8 +186,7 @@ func TestParseRecordsReadsBothForms(t *testing.T) {
 		}
 	}
 	for in, want := range map[string]string{
-		`{}`: `a list of services expected, as in {"services": [{"name": "web", …}]}`,
-		`{"services":[{"name":"a"},{"name":"a"}]}`: `services[1]: name "a" is taken by service 0 of the list`,
+		`{}`:             `a list of services expected, as in {"services": [{"name": "web", …}]}`,
 		`{"service":[]}`: "service: unknown field, did you mean services?",
 		`[{"name":"a"},{"name":"b","instances":[{}]}]`:    "[1].instances[0]: address or url expected",
 		`{"services":[{"name":"a","instances":[{"p":1}]}`: "JSON: line 1, column 47: unexpected end of JSON input",

@@ -301,7 +301,7 @@ func TestAPollThatRunsOutOfTimeDoesNotEndTheOutage(t *testing.T) {
 }
 
 func TestEachKindOfOmissionIsNamed(t *testing.T) {
-	p := &pagedRegistry{pages: 1, takes: time.Second, beside: `, {"name": null}, {"name": "s0", "instances": [{"address": "10.0.0.2"}]}`}
+	p := &pagedRegistry{pages: 1, takes: time.Second, beside: `, {"name": null}, {"name": "s0", "document": {}, "instances": [{"address": "10.0.0.2"}]}`}
 	p.run(t, 10*time.Second, func(t *testing.T) {
 		dataErrors := p.cache.Registries()[0].Flaws.List()
 		if len(dataErrors) != 2 || !strings.Contains(dataErrors[0], "name is empty") || !strings.Contains(dataErrors[1], "several records") {

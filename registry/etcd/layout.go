@@ -52,7 +52,7 @@ func layouts() []*layout {
 	return []*layout{
 		{name: "go-micro", prefix: "/micro/registry/", directory: withoutSlashes, service: same, nameIn: microName, read: readGoMicro},
 		{name: "go-zero", directory: same, service: same, read: readGoZero},
-		{name: "grpc", directory: same, service: same, read: readGRPC},
+		{name: "grpc", directory: same, service: same, read: readGRPC, edition: "-2"},
 		{name: "kitex", prefix: "kitex/registry-etcd/", directory: same, service: same, read: readKitex, edition: "-2"},
 		{name: "kratos", prefix: "/microservices/", directory: same, service: same, read: readKratos, edition: "-2"},
 		{name: "skydns", prefix: "/skydns/", directory: pathOfDomain, service: domainOfPath, read: readSkyDNS, nested: true},

@@ -43,7 +43,7 @@ func readGRPC(id string, value []byte) (announcement, error) {
 	var said struct {
 		Op       int
 		Addr     string
-		Metadata any
+		Metadata json.RawMessage
 	}
 	if err := json.Unmarshal(value, &said); err != nil {
 		return announcement{}, err
@@ -51,25 +51,17 @@ func readGRPC(id string, value []byte) (announcement, error) {
 	if said.Op != 0 {
 		return announcement{}, fmt.Errorf("the field Op is %d; 0, which adds an endpoint, expected", said.Op)
 	}
-	metadata := map[string]string{}
-	fields, isObject := said.Metadata.(map[string]any)
-	if !isObject && said.Metadata != nil {
-		fields = map[string]any{"metadata": said.Metadata}
+	if said.Metadata == nil {
+		said.Metadata = json.RawMessage("null")
 	}
-	for key, field := range fields {
-		text, isText := field.(string)
-		if !isText {
-			compact, err := json.Marshal(field)
-			if err != nil {
-				return announcement{}, err
-			}
-			text = string(compact)
-		}
-		metadata[key] = text
+	if jsonfields.KindOf(said.Metadata) != '{' {
+		said.Metadata = fmt.Appendf(nil, `{"metadata":%s}`, said.Metadata)
 	}
-	return one(registry.Instance{
-		ID: id, Weight: registry.DefaultWeight, Metadata: registry.MetadataOf(metadata), Endpoints: []registry.Endpoint{{Protocol: "grpc"}},
-	}, said.Addr)
+	metadata, err := registry.ParseMetadata(said.Metadata)
+	if err != nil {
+		return announcement{}, fmt.Errorf("the field Metadata: %w", err)
+	}
+	return one(registry.Instance{ID: id, Weight: registry.DefaultWeight, Metadata: metadata, Endpoints: []registry.Endpoint{{Protocol: "grpc"}}}, said.Addr)
 }
 
 // kitexWeight is the weight that Kitex gives to an instance unless told

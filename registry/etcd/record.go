@@ -83,22 +83,10 @@ func (s *Source) record(name string, d *directory) *registry.Record {
 			rec.Instances = append(rec.Instances, in)
 		}
 	}
-	rec.Instances = withoutRepeats(rec.Instances)
+	// Until its old lease ends, an instance that has registered anew has two keys.
+	rec.DropRepeats()
 	if found := len(rec.Instances); found > registry.MaxInstances {
 		rec.Instances, rec.DataErrors = nil, []registry.DataError{{Err: fmt.Errorf("it has %d instances; at most %d expected", found, registry.MaxInstances)}}
 	}
 	return rec
-}
-
-// withoutRepeats leaves out instances that an earlier one repeats. Until its old
-// lease ends, an instance that has registered anew may have two keys.
-func withoutRepeats(instances []registry.Instance) []registry.Instance {
-	seen := make(map[string]registry.Endpoint, len(instances))
-	return slices.DeleteFunc(instances, func(in registry.Instance) bool {
-		first, known := seen[in.ID]
-		if !known {
-			seen[in.ID] = in.Main()
-		}
-		return known && first == in.Main()
-	})
 }

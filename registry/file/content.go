@@ -3,6 +3,7 @@ package file
 import (
 	"cmp"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -33,7 +34,7 @@ type content struct {
 }
 
 // readContent reads a file. before is its previous content, or nil.
-func readContent(f found, o *Options, before *content) *content {
+func readContent(f found, format, service string, before *content) *content {
 	c := &content{found: f, at: time.Now()}
 	text, err := textfile.Read(f.path)
 	if err != nil {
@@ -43,14 +44,14 @@ func readContent(f found, o *Options, before *content) *content {
 	if before != nil && before.read && before.err == nil && before.sum == c.sum {
 		c.parsed, c.names = before.parsed, before.names // a long file takes seconds to parse
 	} else {
-		if c.parsed, err = parse(text, o.Format); err != nil {
+		if c.parsed, err = parse(text, f.path, format); err != nil {
 			return before.failed(f, fmt.Errorf("%s: %w", f.path, err))
 		}
 		for _, rec := range c.records {
 			rec.Revision = registry.Revision{Token: token(rec)}
 			rec.Instances = slices.Clone(rec.Instances) // the parser leaves room for more, which would double the copy
 		}
-		c.nameGroups(o.Service)
+		c.nameGroups(service)
 		c.names = c.parsed.services()
 	}
 	lostAll := before != nil && len(before.names) > 0 && len(c.names) == 0
@@ -79,6 +80,11 @@ func (c *content) failed(f found, err error) *content {
 	n := *c
 	n.found, n.err, n.gone = f, err, nil
 	return &n
+}
+
+// mayBeEmptied reports whether the file is empty, and has not had records in edgecache's own form.
+func (c *content) mayBeEmptied() bool {
+	return errors.Is(c.err, errEmpty) && len(c.records) == 0 && len(c.unread) == 0
 }
 
 // nameGroups names the groups that have no label for it. They get the

@@ -13,7 +13,7 @@ func (s *Source) NeverLook() { s.alive = time.Hour }
 func Parse(data []byte, format string) ([]*registry.Record, error) {
 	c := &content{found: found{path: "file.yaml"}}
 	var err error
-	if c.parsed, err = parse(data, format); err != nil {
+	if c.parsed, err = parse(data, c.path, format); err != nil {
 		return nil, err
 	}
 	c.nameGroups("")

@@ -130,7 +130,16 @@ func (s *Source) read(files stamp, wrong map[string]error, old *state, force boo
 			keep(before)
 			continue
 		}
-		keep(readContent(f, &s.o, before))
+		keep(readContent(f, s.o.Format, s.o.Service, before))
+	}
+	// An empty file does not show its format. It is of file_sd if it has been, or if another one is.
+	if slices.ContainsFunc(contents, func(c *content) bool { return len(c.groups) > 0 }) {
+		for i, c := range contents {
+			if c.mayBeEmptied() {
+				contents[i] = readContent(c.found, FormatPrometheus, s.o.Service, old.contents[c.path])
+				next.contents[c.path] = contents[i]
+			}
+		}
 	}
 	known := map[string]bool{}
 	for _, path := range slices.Sorted(maps.Keys(old.contents)) {

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"regexp"
+	"strings"
 
 	"github.com/edgecache/edgecache/internal/base/strictyaml"
 	"github.com/edgecache/edgecache/internal/base/textfile"
@@ -13,6 +15,8 @@ import (
 	"github.com/edgecache/edgecache/registry/targets"
 )
 
+// errEmpty is the error of a file that is blank, or has only null. A script that has failed leaves such a
+// file, so it means "no services" only among target groups, where Prometheus takes it for that.
 var errEmpty = errors.New("the file is empty; write services: [] if no services are meant")
 
 // A parsed is the content of one file: either records in edgecache's own form,
@@ -26,36 +30,52 @@ type parsed struct {
 
 // parse reads the text of one file. It returns an error only if the whole file
 // cannot be read.
-func parse(text []byte, format string) (p parsed, err error) {
-	data := bytes.TrimSpace(text)
-	if len(data) == 0 {
+func parse(text []byte, path, format string) (p parsed, err error) {
+	data, onlyJSON := bytes.TrimSpace(text), strings.EqualFold(filepath.Ext(path), ".json")
+	if null := string(data) == "null"; null || len(data) == 0 {
+		if format == FormatPrometheus && (null || !onlyJSON) {
+			return p, nil
+		}
 		return p, errEmpty
 	}
 	if format == FormatAuto {
-		if p, is, err := parseServers(text); is {
+		if p, is, err := parseServers(text, onlyJSON); is {
 			return p, err
 		}
 	}
-	locate := func(err error) error { return err }
-	if !json.Valid(data) { // JSON is not converted, so that documents keep their bytes
-		if jsonStart.Match(data) {
-			// YAML in flow style begins like JSON. But the text is more likely
-			// JSON with a mistake, so report an error in terms of JSON.
-			_, err := registry.ParseRecords(textfile.LineFeeds(text))
-			return p, err
-		}
-		doc, err := strictyaml.Parse(text, maxBytes)
-		if err != nil {
-			return p, fmt.Errorf("YAML: %w", err)
-		}
-		if doc.Empty() {
-			return p, errEmpty
-		}
-		if data, err = doc.JSON(maxBytes); err != nil {
-			return p, err
-		}
-		locate = doc.Locate
+	if json.Valid(data) { // JSON is not converted, so that documents keep their bytes
+		return parseJSON(data, format, func(err error) error { return err })
 	}
+	// YAML in flow style begins like JSON. If it cannot be read, it is more likely JSON with
+	// a mistake, so the error is in terms of JSON.
+	likeJSON := jsonStart.Match(data)
+	if !likeJSON || !onlyJSON {
+		if p, err = parseYAML(text, format); err == nil || !likeJSON {
+			return p, err
+		}
+	}
+	_, err = registry.ParseRecords(textfile.LineFeeds(text))
+	return parsed{}, err
+}
+
+// parseYAML reads YAML. A text with only comments has no services.
+func parseYAML(text []byte, format string) (parsed, error) {
+	doc, err := strictyaml.Parse(text, maxBytes)
+	if err != nil {
+		return parsed{}, fmt.Errorf("YAML: %w", err)
+	}
+	if doc.Empty() {
+		return parsed{}, nil
+	}
+	data, err := doc.JSON(maxBytes)
+	if err != nil {
+		return parsed{}, err
+	}
+	return parseJSON(data, format, doc.Locate)
+}
+
+// parseJSON reads valid JSON. locate adds the position in the file to an error.
+func parseJSON(data []byte, format string, locate func(error) error) (p parsed, err error) {
 	if format == FormatAuto {
 		format = detect(data)
 	}

@@ -12,15 +12,16 @@ import (
 
 func TestParseReadsBothFormsOfYAMLAndJSON(t *testing.T) {
 	for name, text := range map[string]string{
-		"yaml":            "services:\n  - name: web\n    instances:\n      - {id: a, address: 10.0.0.1, port: 80}\n",
-		"yaml list":       "- name: web\n  instances:\n    - id: a\n      address: 10.0.0.1\n      port: 80\n",
-		"yaml anchors":    "services:\n- name: web\n  instances:\n  - &i {id: a, address: 10.0.0.1, port: 80}\n- name: db\n  instances: [{<<: *i, id: b}]\n",
-		"json":            `{"services":[{"name":"web","instances":[{"id":"a","address":"10.0.0.1","port":80}]}]}`,
-		"json list":       `[{"name":"web","instances":[{"id":"a","address":"10.0.0.1","port":80}]}]`,
-		"prometheus":      `[{"targets":["10.0.0.1:80"],"labels":{"job":"web"}}]`,
-		"prometheus yaml": "- targets: ['10.0.0.1:80']\n  labels: {service: web, job: other}\n",
-		"labels first":    `[{"labels":{"__meta_edgecache_service":"web","service":"s"},"targets":["10.0.0.1:80"]}]`,
-		"windows":         "services:\r\n  - name: web\r\n    instances:\r\n      - {id: a, address: 10.0.0.1, port: 80}\r\n",
+		"yaml":             "services:\n  - name: web\n    instances:\n      - {id: a, address: 10.0.0.1, port: 80}\n",
+		"yaml list":        "- name: web\n  instances:\n    - id: a\n      address: 10.0.0.1\n      port: 80\n",
+		"yaml anchors":     "services:\n- name: web\n  instances:\n  - &i {id: a, address: 10.0.0.1, port: 80}\n- name: db\n  instances: [{<<: *i, id: b}]\n",
+		"json":             `{"services":[{"name":"web","instances":[{"id":"a","address":"10.0.0.1","port":80}]}]}`,
+		"json list":        `[{"name":"web","instances":[{"id":"a","address":"10.0.0.1","port":80}]}]`,
+		"prometheus":       `[{"targets":["10.0.0.1:80"],"labels":{"job":"web"}}]`,
+		"prometheus yaml":  "- targets: ['10.0.0.1:80']\n  labels: {service: web, job: other}\n",
+		"json with a note": `[{"targets":["10.0.0.1:80"],"labels":{"job":"web","of":"servers"}}] # a note`,
+		"labels first":     `[{"labels":{"__meta_edgecache_service":"web","service":"s"},"targets":["10.0.0.1:80"]}]`,
+		"windows":          "services:\r\n  - name: web\r\n    instances:\r\n      - {id: a, address: 10.0.0.1, port: 80}\r\n",
 	} {
 		records, err := file.Parse([]byte(text), file.FormatAuto)
 		if err != nil {
@@ -35,12 +36,12 @@ func TestParseReadsBothFormsOfYAMLAndJSON(t *testing.T) {
 }
 
 func TestParseTellsAnEmptyListFromAnEmptyFile(t *testing.T) {
-	for _, text := range []string{"services: []", "[]", `{"services":[]}`, "services: []  # none\n"} {
+	for _, text := range []string{"services: []", "[]", `{"services":[]}`, "services: []  # none\n", "# services\n", "---\n"} {
 		if records, err := file.Parse([]byte(text), file.FormatAuto); err != nil || len(records) != 0 {
 			t.Errorf("%q: %v, %v", text, records, err)
 		}
 	}
-	for _, text := range []string{"", " \n", "# services\n", "---\n", "~", "{}", "null"} {
+	for _, text := range []string{"", " \n", "{}", "null"} {
 		if records, err := file.Parse([]byte(text), file.FormatAuto); err == nil {
 			t.Errorf("%q: no error, %d records", text, len(records))
 		}
@@ -109,7 +110,8 @@ func TestPrometheusLabelsBecomeMetadata(t *testing.T) {
 		env, _ := in.Metadata.Get("env")
 		got = append(got, in.ID+" "+e.Address+" "+env)
 	}
-	want := []string{"10.0.0.1:80 10.0.0.1 prod", "[2001:db8::1]:80 2001:db8::1 prod", "db.example:0 db.example prod", "[::1]:0 ::1 prod", "10.0.0.2:80 10.0.0.2 test"}
+	want := []string{"10.0.0.1:80 10.0.0.1 prod", "[2001:db8::1]:80 2001:db8::1 prod", "db.example db.example prod", "[::1] ::1 prod",
+		"10.0.0.1:80#2 10.0.0.1 test", "10.0.0.2:80 10.0.0.2 test"}
 	if !slices.Equal(got, want) {
 		t.Errorf("found %q\n want %q", got, want)
 	}

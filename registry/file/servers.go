@@ -27,7 +27,7 @@ var (
 
 // parseServers reads one of the usual files of MCP servers. is reports whether the text is
 // one. No error quotes a line, because the line may have a secret.
-func parseServers(text []byte) (p parsed, is bool, err error) {
+func parseServers(text []byte, onlyJSON bool) (p parsed, is bool, err error) {
 	if nativeStart.Match(text[:min(len(text), 4<<10)]) ||
 		!slices.ContainsFunc(serverKeys, func(key string) bool { return bytes.Contains(text, []byte(key)) }) {
 		return p, false, nil
@@ -36,8 +36,12 @@ func parseServers(text []byte) (p parsed, is bool, err error) {
 	switch {
 	case json.Valid(data):
 	case jsonStart.Match(bytes.TrimSpace(text)):
-		_, err := registry.ParseRecords(textfile.LineFeeds(data))
-		return p, true, err
+		converted, err := quietYAML(text)
+		if err != nil || onlyJSON {
+			_, err := registry.ParseRecords(textfile.LineFeeds(data))
+			return p, true, err
+		}
+		data = converted
 	case !listKey.Match(text):
 		return p, false, nil
 	default:

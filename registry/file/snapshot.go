@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"hash/fnv"
 	"maps"
-	"net"
 	"slices"
-	"strconv"
+	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
@@ -45,17 +44,14 @@ func joinFirst(errs []error) error {
 // parts would be a wrong answer.
 func combine(contents []*content, documents bool) *snapshot {
 	s := &snapshot{records: map[string]*registry.Record{}, unread: map[string]error{}}
-	from := map[string]string{} // name → file
+	rows := map[string][]*registry.Record{}
+	files := map[string][]string{} // of each row
 	add := func(rec *registry.Record, file string) {
 		name := rec.Key.Name
-		if first, twice := from[name]; twice {
-			s.doubt(name, fmt.Errorf("service %q is in %s and in %s; a name may be in one file only", name, first, file))
-			return
-		}
 		for _, f := range rec.DataErrors {
 			s.dataErrors = append(s.dataErrors, registry.DataError{Where: file, Err: f.Err})
 		}
-		from[name], s.records[name] = file, rec
+		rows[name], files[name] = append(rows[name], rec), append(files[name], file)
 	}
 	var groups []placed
 	for _, c := range contents {
@@ -81,6 +77,9 @@ func combine(contents []*content, documents bool) *snapshot {
 		rec.Revision = registry.Revision{Token: token(rec)}
 		add(rec, service[0].file)
 	}
+	for _, name := range slices.Sorted(maps.Keys(rows)) {
+		s.put(name, rows[name], files[name])
+	}
 	s.unknown, s.other = joinFirst(s.unknowns), joinFirst(s.others)
 	s.keepGone(contents)
 	for name := range s.unread {
@@ -90,6 +89,29 @@ func combine(contents []*content, documents bool) *snapshot {
 	s.names = append(s.names, slices.Collect(maps.Keys(s.unread))...)
 	slices.Sort(s.names)
 	return s
+}
+
+// put makes the record of a service from its rows, which may be in several files.
+func (s *snapshot) put(name string, rows []*registry.Record, files []string) {
+	if len(rows) == 1 {
+		s.records[name] = rows[0]
+		return
+	}
+	where := strings.Join(slices.Compact(files), ", ")
+	rec, err := registry.Unite(rows)
+	if err != nil {
+		s.doubt(name, fmt.Errorf("%s: %w", where, err))
+		return
+	}
+	noted := 0 // the data errors of the rows come first
+	for _, row := range rows {
+		noted += len(row.DataErrors)
+	}
+	for _, f := range rec.DataErrors[noted:] {
+		s.dataErrors = append(s.dataErrors, registry.DataError{Where: where, Err: f.Err})
+	}
+	rec.Revision = registry.Revision{Token: token(rec)}
+	s.records[name] = rec
 }
 
 // doubt notes that a service cannot be read. The name is "" if that is
@@ -188,32 +210,16 @@ func unite(groups []placed) []service {
 	return services
 }
 
-// record returns the record of a service. A repeated target counts once, with
-// the labels of its first group.
+// record returns the record of a service.
 func (s service) record(document bool) *registry.Record {
 	rec := &registry.Record{Key: registry.Key{Name: s[0].Service}, Wishes: registry.NoWishes}
-	seen := map[string]bool{}
 	var raws []json.RawMessage
 	for _, g := range s {
 		raws = append(raws, g.Raw)
 		rec.DataErrors = append(rec.DataErrors, g.DataErrors...)
-		labels := maps.Clone(g.Labels)
-		delete(labels, g.Label)
-		metadata := registry.MetadataOf(labels)
-		for _, target := range g.Targets {
-			id := target.URL
-			if id == "" {
-				id = net.JoinHostPort(target.Address, strconv.Itoa(int(target.Port)))
-			}
-			if seen[id] {
-				continue
-			}
-			seen[id] = true
-			rec.Instances = append(rec.Instances, registry.Instance{
-				ID: id, Endpoints: []registry.Endpoint{target.Endpoint}, Weight: registry.DefaultWeight, Metadata: metadata,
-			})
-		}
+		rec.Instances = append(rec.Instances, g.Instances(g.Label)...)
 	}
+	rec.DropRepeats()
 	if document {
 		rec.Document, _ = json.Marshal(raws) // cannot fail, because each part is valid JSON
 		rec.MediaType = "application/json"

@@ -254,14 +254,45 @@ func writeSlowly(t *testing.T) (steady bool) {
 	return true
 }
 
-func TestANameInTwoFilesIsAnErrorThatNamesBoth(t *testing.T) {
+func TestTwoDocumentsOfANameAreAnErrorThatNamesBothFiles(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	write(t, filepath.Join(dir, "a.yaml"), named("größe"))
-	write(t, filepath.Join(dir, "b.json"), []byte(`{"services":[{"name":"größe"}]}`))
+	write(t, filepath.Join(dir, "a.yaml"), []byte("- {name: größe, document: {a: 1}}"))
+	write(t, filepath.Join(dir, "b.json"), []byte(`{"services":[{"name":"größe","document":{"a":2}}]}`))
 	_, err := source(t, dir).Lookup(t.Context(), "größe", nil)
 	if !isUpstream(err) || !strings.Contains(err.Error(), "a.yaml") || !strings.Contains(err.Error(), "b.json") || !strings.Contains(err.Error(), "größe") {
 		t.Errorf("found %v", err)
+	}
+}
+
+// A script that fails leaves an empty file, so only a file of file_sd may be emptied.
+func TestAnEmptyFileRemovesOnlyTargets(t *testing.T) {
+	t.Parallel()
+	const groups = `[{"targets":["10.0.0.1:1"],"labels":{"job":"web"}}]`
+	for _, c := range []struct {
+		file, before, after string
+		removes             bool
+	}{
+		{"web.yml", groups, "", true},
+		{"web.json", groups, "null", true},
+		{"web.json", groups, "", false}, // Prometheus keeps its targets too
+		{"web.yml", string(web(80)), "", false},
+		{"web.json", `[{"name":"web"}]`, "null", false},
+		{"web.yml", string(web(80)), "# none", true},
+	} {
+		for _, beside := range []string{"services: []", "- targets: [10.0.0.2:1]"} {
+			dir := t.TempDir()
+			write(t, filepath.Join(dir, "other.yml"), []byte(beside))
+			replace(t, filepath.Join(dir, c.file), []byte(c.before))
+			s := source(t, dir)
+			if _, err := s.Lookup(t.Context(), "web", nil); err != nil {
+				t.Fatal(err)
+			}
+			replace(t, filepath.Join(dir, c.file), []byte(c.after))
+			if _, err := s.Lookup(t.Context(), "web", nil); err == nil || errors.Is(err, registry.ErrNotFound) != c.removes {
+				t.Errorf("%+v beside %q: %v", c, beside, err)
+			}
+		}
 	}
 }
 

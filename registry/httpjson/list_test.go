@@ -112,7 +112,7 @@ func TestAMissingListIsNotAnEmptyOne(t *testing.T) {
 }
 
 func TestABadServiceHarmsNoOther(t *testing.T) {
-	s := listOf(t, `[{"name":"web","instances":[{"address":"h"}]},{"name":"db","instances":[{"port":"x"}]},{"name":"two"},{"name":"two","metadata":{}}]`, httpjson.Options{Documents: true})
+	s := listOf(t, `[{"name":"web","instances":[{"address":"h"}]},{"name":"db","instances":[{"port":"x"}]},{"name":"two","document":1},{"name":"two","document":2}]`, httpjson.Options{Documents: true})
 	if rec := found(t, s, "web"); len(rec.Instances) != 1 || string(rec.Document) != `{"name":"web","instances":[{"address":"h"}]}` {
 		t.Errorf("got %+v", rec)
 	}
@@ -157,6 +157,7 @@ func TestAllPagesAreRead(t *testing.T) {
 		{"relative URL", "", "/next", func(_ http.ResponseWriter, n int) string { return fmt.Sprintf(`"?k=v&c=%d"`, n) }},
 		{"absolute path", "", "/next", func(_ http.ResponseWriter, n int) string { return fmt.Sprintf(`"/list?k=v&c=%d#x"`, n) }},
 		{"cursor", "c", "/next", func(_ http.ResponseWriter, n int) string { return fmt.Sprintf(`"%d"`, n) }},
+		{"number", "c", "/next", func(_ http.ResponseWriter, n int) string { return fmt.Sprint(n) }},
 		{"Link", "", "link", func(w http.ResponseWriter, n int) string {
 			w.Header().Add("Link", `</other>; title="a, b"; rel=prev, </first>;rel="first"`)
 			w.Header().Add("Link", fmt.Sprintf(`</x>; rel=last, <?k=v&c=%d>; type="t"; rel="up Next"`, n))
@@ -170,6 +171,22 @@ func TestAllPagesAreRead(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestANumberAtNextKeepsItsDigits(t *testing.T) {
+	for _, end := range []string{"0", "false", "null", `""`} {
+		s := handled(t, func(w http.ResponseWriter, r *http.Request) {
+			if cursor := r.FormValue("c"); cursor != "" {
+				fmt.Fprintf(w, `{"services":[%q],"next":%s}`, cursor, end)
+				return
+			}
+			fmt.Fprint(w, `{"services":[],"next":1234567890123456789}`)
+		}, httpjson.Options{List: "/list", Items: "/services", Next: "/next", NextParam: "c"})
+		if got := names(t, s); !strings.Contains(got, "1234567890123456789") {
+			t.Errorf("with the end %s: %s", end, got)
+		}
+	}
+	refusedAs(t, listOf(t, `{"services":[],"next":2}`, httpjson.Options{Items: "/services", Next: "/next"}), "web", "a number needs next_parameter")
 }
 
 func TestPagesTogetherHaveACap(t *testing.T) {

@@ -36,11 +36,10 @@ func (m *mapping) record(name string, parts []json.RawMessage) (*registry.Record
 		return nativeRecord(name, parts)
 	}
 	rec := &registry.Record{Key: registry.Key{Name: name}, Wishes: registry.NoWishes}
-	seen := map[string]bool{}
 	for _, part := range parts {
 		var err error
 		if m.prometheus {
-			err = targetGroups(part, rec, seen)
+			err = targetGroups(part, rec)
 		} else {
 			err = m.part(name, part, rec)
 		}
@@ -51,21 +50,23 @@ func (m *mapping) record(name string, parts []json.RawMessage) (*registry.Record
 			return nil, fmt.Errorf("more than %d instances", registry.MaxInstances)
 		}
 	}
+	rec.DropRepeats()
 	return rec, nil
 }
 
 func nativeRecord(name string, parts []json.RawMessage) (*registry.Record, error) {
-	if !allEqual(parts) {
-		return nil, fmt.Errorf("name %q comes twice, with different content", name)
+	rows := make([]*registry.Record, len(parts))
+	for i, part := range parts {
+		rec, err := registry.ReadRecord("", part)
+		if err != nil {
+			return nil, err
+		}
+		if rec.Key.Name != name {
+			return nil, fmt.Errorf("name: %q, which was not asked for", rec.Key.Name)
+		}
+		rows[i] = rec
 	}
-	rec, err := registry.ReadRecord("", parts[0])
-	if err != nil {
-		return nil, err
-	}
-	if rec.Key.Name != name {
-		return nil, fmt.Errorf("name: %q, which was not asked for", rec.Key.Name)
-	}
-	return rec, nil
+	return registry.Unite(rows)
 }
 
 func allEqual(parts []json.RawMessage) bool {

@@ -31,7 +31,7 @@ func TestFieldsAreMapped(t *testing.T) {
 	const rest = " health=unknown weight=100 version= region= zone= node= tags=[] meta=map[]"
 	for _, row := range []struct{ name, instance, want string }{
 		{"everything", `{"i":"x","a":"10.0.0.1","p":80,"pr":"http","t":true,"h":"UP","w":0.5,"v":"1.2","r":"eu","z":"eu-1","n":"host","tags":["a",7],"m":{"k":"v","n":1.50,"o":{"b":[ 1 ]},"z":null}}`,
-			`x 10.0.0.1:80 proto=http tls=true url= health=passing weight=50 version=1.2 region=eu zone=eu-1 node=host tags=[a 7] meta=map[k:v n:1.50 o:{"b":[1]} z:null]`},
+			`x 10.0.0.1:80 proto=http tls=true url= health=passing weight=50 version=1.2 region=eu zone=eu-1 node=host tags=[a 7] meta=map[k:v n:1.50 o:{"b":[1]}]`},
 		{"digits as texts", `{"i":12345678901234567890,"a":"h","p":"8080","t":"false","w":"2","v":3}`,
 			`12345678901234567890 h:8080 proto= tls=false url= health=unknown weight=200 version=3 region= zone= node= tags=[] meta=map[]`},
 		{"nulls", `{"i":null,"a":"h","p":null,"t":null,"h":null,"w":null,"tags":null,"m":null}`, "h h:0 proto= tls=false url=" + rest},
@@ -184,6 +184,7 @@ func TestTargetGroups(t *testing.T) {
 	want := []string{
 		"10.0.0.1:80 10.0.0.1:80 proto=https tls=true url= health=unknown weight=100 version= region= zone= node= tags=[] meta=map[__scheme__:https job:web zone:a]",
 		"[::1]:81 ::1:81 proto=https tls=true url= health=unknown weight=100 version= region= zone= node= tags=[] meta=map[__scheme__:https job:web zone:a]",
+		"10.0.0.1:80#2 10.0.0.1:80 proto= tls=false url= health=unknown weight=100 version= region= zone= node= tags=[] meta=map[job:web zone:b]",
 		"h h:0 proto= tls=false url= health=unknown weight=100 version= region= zone= node= tags=[] meta=map[job:web zone:b]",
 	}
 	if len(rec.Instances) != len(want) {

@@ -115,27 +115,16 @@ func tags(v any) ([]string, error) {
 	return out, nil
 }
 
-func metadata(v any) (registry.Metadata, error) {
-	object, ok := v.(map[string]any)
-	if !ok {
-		if v == nil {
-			return nil, nil
-		}
-		return nil, mismatch("an object", v)
+// metadata reads an object from its text, so that its values stay as they were written. v is
+// the same object, decoded.
+func metadata(v any, text json.RawMessage) (registry.Metadata, error) {
+	switch v.(type) {
+	case nil:
+		return nil, nil
+	case map[string]any:
+		return registry.ParseMetadata(text)
 	}
-	out := make(map[string]string, len(object))
-	for k, e := range object {
-		if s, ok := e.(string); ok {
-			out[k] = s
-			continue
-		}
-		compact, err := json.Marshal(e)
-		if err != nil {
-			return nil, fmt.Errorf("%q: %w", Short(k), err)
-		}
-		out[k] = string(compact)
-	}
-	return registry.MetadataOf(out), nil
+	return nil, mismatch("an object", v)
 }
 
 func mismatch(expected string, v any) error {

@@ -113,7 +113,10 @@ func (m *Mapping) Instance(raw json.RawMessage) (registry.Instance, error) {
 	read(&r, "zone", m.zone, &in.Zone, text)
 	read(&r, "node", m.node, &in.Node, text)
 	read(&r, "tags", m.tags, &in.Tags, tags)
-	read(&r, "metadata", m.metadata, &in.Metadata, metadata)
+	read(&r, "metadata", m.metadata, &in.Metadata, func(v any) (registry.Metadata, error) {
+		text, _ := m.metadata.Raw(raw) // if it is missing, v is nil
+		return metadata(v, text)
+	})
 	if r.err != nil {
 		return in, r.err
 	}

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -34,6 +35,24 @@ type Group struct {
 	DataErrors []registry.DataError // targets that cannot be read
 }
 
+// Instances returns an instance for each target, whose id is the target's text. The labels become
+// its metadata, except for the one that is named.
+func (g *Group) Instances(without string) []registry.Instance {
+	labels := maps.Clone(g.Labels)
+	delete(labels, without)
+	delete(labels, addresses.TargetKey) // Prometheus replaces that label by the target
+	shared := registry.MetadataOf(labels)
+	list := make([]registry.Instance, len(g.Targets))
+	for i, t := range g.Targets {
+		list[i] = registry.Instance{ID: t.Text, Endpoints: []registry.Endpoint{t.Endpoint}, Weight: registry.DefaultWeight, Metadata: shared}
+		if t.Text != addresses.Text(t.Endpoint) {
+			labels[addresses.TargetKey] = t.Text
+			list[i].Metadata = registry.MetadataOf(labels)
+		}
+	}
+	return list
+}
+
 // A Target is one address of a group.
 type Target struct {
 	Text string // the target as it is written in the group
@@ -49,7 +68,7 @@ func Read(data []byte) (groups []Group, dataErrors []registry.DataError, err err
 	case strings.HasPrefix(trimmed, "{"):
 		raws = []json.RawMessage{data}
 	default:
-		if err := json.Unmarshal(data, &raws); err != nil || raws == nil {
+		if err := json.Unmarshal(data, &raws); err != nil {
 			return nil, nil, errors.New(`a list of target groups expected, as in [{"targets": ["10.0.0.1:9100"], "labels": {"job": "node"}}]`)
 		}
 	}
@@ -143,8 +162,8 @@ func (g *Group) readTargets(data json.RawMessage, where string) error {
 	for i, raw := range raws {
 		target, err := textOf(raw)
 		var endpoint registry.Endpoint
-		if err == nil {
-			endpoint, err = Endpoint(target)
+		if target = strings.TrimSpace(target); err == nil {
+			endpoint, err = Endpoint(withoutPath(target))
 		}
 		if err != nil {
 			g.DataErrors = append(g.DataErrors, registry.DataError{Where: fmt.Sprintf("%s.targets[%d]", where, i), Err: err})
@@ -156,6 +175,15 @@ func (g *Group) readTargets(data json.RawMessage, where string) error {
 		g.Targets = append(g.Targets, Target{target, endpoint})
 	}
 	return nil
+}
+
+// withoutPath returns the host and the port of a target such as shop.example/health, which
+// the blackbox exporter takes for a URL. It returns any other target as it is.
+func withoutPath(target string) string {
+	if host, _, _ := strings.Cut(target, "/"); host != "" && !strings.Contains(target, "://") {
+		return host
+	}
+	return target
 }
 
 // Endpoint reads a target: host:port, [v6]:port, a host alone, or the URL of a

@@ -1,6 +1,7 @@
 // Package addresses has the mark with which an adapter says what the instances of a
 // record stand for. The mark is metadata, so it reaches the disk and other nodes.
-// It also finds the address of an endpoint that has only a URL.
+// It also has the rules by which all protocols read the addresses of an instance: with only a URL,
+// without a port, in two families, or repeated.
 package addresses
 
 import (

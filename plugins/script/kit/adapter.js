@@ -148,12 +148,38 @@ export function poll() {
 }
 
 /**
+ * Makes one record of the rows of an array that have the same name, as a node does with the list of any
+ * registry. The host takes a second emit of a name for a change. It drops the instances that repeat.
+ * @param {any[]} rows
+ */
+function united(rows) {
+  /** @type {Map<unknown, any[]>} */
+  const byName = new Map();
+  for (const row of rows) {
+    const isService = typeof row?.name === "string" && Array.isArray(row.instances) && !row.document && !row.versions;
+    const key = isService ? row.name : Symbol();
+    const earlier = byName.get(key);
+    if (earlier) earlier.push(row);
+    else byName.set(key, [row]);
+  }
+  return Array.from(byName.values(), (same) => {
+    if (same.length === 1) return same[0];
+    const earliestLast = [...same].reverse();
+    return Object.assign({}, ...earliestLast, {
+      instances: same.flatMap((row) => row.instances),
+      tags: [...new Set(same.flatMap((row) => row.tags ?? []))],
+      metadata: Object.assign({}, ...earliestLast.map((row) => row.metadata)),
+    });
+  });
+}
+
+/**
  * Checks what poll has returned. A misspelled key would look like a registry without services.
  * @param {any} result
  * @returns {Omit<Changes, "cursor"> & {cursor?: string | number}}
  */
 function changesOf(result) {
-  if (Array.isArray(result)) return { records: result, complete: true };
+  if (Array.isArray(result)) return { records: united(result), complete: true };
   const keys = ["records", "deleted", "changed", "complete", "cursor", "wait_ms"];
   if ((result?.cursor ?? "") === "" || Object.keys(result).some((key) => !keys.includes(key))) {
     throw new TypeError(`poll returned ${outline(result)}; an array of all records, or {${keys.join(", ")}} with a cursor, expected`);

@@ -28,6 +28,7 @@ exchanges:
   - {request: GET http://registry.test/v1/services/type, answer: '{"data": {"instances": [{"addr": "h:1"}, {"addr": "h:2", "state": {}}]}}'}
   - {request: GET http://registry.test/v1/services/port, answer: '{"data": {"instances": [{"addr": "h:99999"}]}}'}
   - {request: GET http://registry.test/v1/services/twice, answer: '{"data": {"instances": [{"addr": "h:1"}, {"addr": "h:1"}]}}'}
+  - {request: GET http://registry.test/v1/services/taken, answer: '{"data": {"instances": [{"uuid": "a", "addr": "h:1"}, {"uuid": "a", "addr": "h:2"}]}}'}
 cases:
   - name: found
     lookup: web
@@ -53,4 +54,5 @@ cases:
   - {name: another shape, lookup: other, error: "instances (/data/instances): a list expected, found nothing"}
   - {name: another type, lookup: type, error: "instances[1].health (/state): a text expected, found an object"}
   - {name: no port, lookup: port, error: 'instances[0].host_port (/addr): "h:99999": host:port expected'}
-  - {name: one id twice, lookup: twice, error: "is taken by instance 0"}
+  - {name: one instance twice, lookup: twice, record: {name: twice, ttl_ms: 30000, instances: [{address: h, port: 1}]}}
+  - {name: one id twice, lookup: taken, error: "is taken by instance 0"}
