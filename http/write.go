@@ -2,14 +2,13 @@ package http
 
 import (
 	"encoding/json"
-	"net"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -41,6 +40,7 @@ func (c *call) answer(err error) error {
 		return c.document(rec)
 	case viewAddresses:
 		out.Selection.DropStandbys(rec)
+		addresses.DropRepeats(rec, &out.Selection)
 		if !c.matched(c.tag(`"a`, out.Selection.Tag(rec))) {
 			c.piecewise(typeText, addressPieces(rec, keep(&out.Selection)))
 		}
@@ -209,8 +209,7 @@ func addressPieces(rec *registry.Record, sel *registry.Selection) pieces {
 	}
 }
 
-// appendAddresses appends one line for each instance with an address:
-// host:port, [v6]:port, unix:/path, or only the host if there is no port. It
+// appendAddresses appends one line for each instance with an address. It
 // begins with the selected instance at index from, and handles at most
 // addressBlock instances.
 func appendAddresses(dst []byte, rec *registry.Record, sel *registry.Selection, from int) []byte {
@@ -219,39 +218,9 @@ func appendAddresses(dst []byte, rec *registry.Record, sel *registry.Selection, 
 		if !sel.All {
 			at = int(sel.Picks[i])
 		}
-		in := &rec.Instances[at]
-		e := in.Main()
-		if sel.Port != "" {
-			if j := in.Endpoint(sel.Port); j >= 0 {
-				e = in.Endpoints[j]
-			}
+		if text := addresses.Text(addresses.Selected(&rec.Instances[at], sel.Port)); text != "" {
+			dst = append(append(dst, text...), '\n')
 		}
-		dst = appendAddress(dst, e)
 	}
 	return dst
-}
-
-func appendAddress(dst []byte, e registry.Endpoint) []byte {
-	host, port := e.Address, strconv.Itoa(int(e.Port))
-	if host == "" && e.URL != "" {
-		u, err := url.Parse(e.URL)
-		if err != nil {
-			return dst
-		}
-		host, port = u.Hostname(), u.Port()
-		if port == "" {
-			port = map[string]string{"http": "80", "https": "443"}[u.Scheme]
-		}
-	}
-	switch {
-	case host == "":
-		return dst
-	case e.Protocol == "unix" || strings.HasPrefix(host, "/"):
-		dst = append(append(dst, "unix:"...), host...)
-	case port == "" || port == "0": // the registry has no port
-		dst = append(dst, host...)
-	default:
-		dst = append(dst, net.JoinHostPort(host, port)...)
-	}
-	return append(dst, '\n')
 }

@@ -39,7 +39,8 @@ type service struct {
 	TaggedAddresses          map[string]taggedAddress `json:",omitempty"`
 	Meta                     map[string]string
 	Port                     int
-	SocketPath               string `json:",omitempty"`
+	Ports                    []namedPort `json:",omitempty"`
+	SocketPath               string      `json:",omitempty"`
 	Weights                  serviceWeights
 	EnableTagOverride        bool
 	Proxy                    proxy   `json:",omitzero"`
@@ -104,6 +105,12 @@ type row struct {
 type taggedAddress struct {
 	Address string
 	Port    int
+}
+
+type namedPort struct {
+	Name    string
+	Port    int
+	Default bool
 }
 
 type serviceWeights struct{ Passing, Warning int }
@@ -246,14 +253,7 @@ func (m *maker) describe(rec *registry.Record, in *registry.Instance, scale weig
 	if main.Protocol == "unix" {
 		s.SocketPath = main.Address
 	}
-	for _, more := range in.Endpoints[min(1, len(in.Endpoints)):] {
-		if more = addresses.FromURL(more); more.Name != "" && more.Address != "" {
-			if s.TaggedAddresses == nil {
-				s.TaggedAddresses = map[string]taggedAddress{}
-			}
-			s.TaggedAddresses[more.Name] = taggedAddress{more.Address, int(more.Port)}
-		}
-	}
+	s.Ports, s.TaggedAddresses = portsOf(in, main), taggedAddressesOf(in, main)
 	for key, value := range map[string]string{"version": in.Version, "zone": in.Zone, "region": in.Region} {
 		if value != "" {
 			s.Meta[key] = value
@@ -269,13 +269,50 @@ func (m *maker) describe(rec *registry.Record, in *registry.Instance, scale weig
 	}
 }
 
+// portsOf returns the named ports at the main address. Consul has them only if one is the default.
+func portsOf(in *registry.Instance, main registry.Endpoint) (ports []namedPort) {
+	hasDefault := false
+	for _, e := range in.Endpoints {
+		if e = addresses.FromURL(e); e.Name == "" || addresses.IsNetwork(e.Name) || e.Address != main.Address || e.Port == 0 {
+			continue
+		}
+		isDefault := !hasDefault && e.Port == main.Port
+		ports, hasDefault = append(ports, namedPort{e.Name, int(e.Port), isDefault}), hasDefault || isDefault
+	}
+	if !hasDefault {
+		return nil
+	}
+	return ports
+}
+
+// taggedAddressesOf returns the further endpoints by their names. The two addresses of a dual-stack
+// instance also get the names under which Consul's clients look for them.
+func taggedAddressesOf(in *registry.Instance, main registry.Endpoint) map[string]taggedAddress {
+	tagged := map[string]taggedAddress{}
+	if other := addresses.OtherFamily(in); other.IsValid() {
+		v4, v6 := main.Address, other.String()
+		if other.Is4() {
+			v4, v6 = v6, v4
+		}
+		tagged[addresses.LANv4], tagged[addresses.LANv6] = taggedAddress{v4, int(main.Port)}, taggedAddress{v6, int(main.Port)}
+	}
+	for _, more := range in.Endpoints[min(1, len(in.Endpoints)):] {
+		if more = addresses.FromURL(more); more.Name != "" && more.Address != "" {
+			tagged[more.Name] = taggedAddress{more.Address, int(more.Port)}
+		}
+	}
+	return tagged
+}
+
 // idOf returns the id of an instance, which in Consul is unique on its machine. An
 // id that only repeats the address is shared by all services at that address, so it
 // gets the name of the service.
 func idOf(rec *registry.Record, in *registry.Instance) string {
 	main := in.Main()
-	for _, place := range []string{net.JoinHostPort(main.Address, strconv.Itoa(int(main.Port))), main.Address, main.URL} {
-		if place != "" && (in.ID == place || strings.HasSuffix(in.ID, "/"+place)) { // a merge puts the name of its part first
+	target, _ := in.Metadata.Get(addresses.TargetKey)
+	for _, place := range []string{net.JoinHostPort(main.Address, strconv.Itoa(int(main.Port))), main.Address, main.URL, target} {
+		// A merge puts the name of its part first, and a repeated address has a number.
+		if id := "/" + in.ID + "#"; place != "" && strings.Contains(id, "/"+place+"#") {
 			return rec.Key.Name + ":" + in.ID
 		}
 	}

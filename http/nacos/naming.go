@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -115,7 +116,9 @@ func (c *call) hosts(s service, healthyOnly bool) (_ json.RawMessage, by judged,
 	}
 	rec, hosts, clusters := out.Record, []host{}, strings.Split(s.Clusters, ",")
 	own := c.places.isNacos(rec.Key.Registry)
-	out.Selection.DropStandbys(rec)
+	if out.Selection.DropStandbys(rec); !own { // in Nacos itself, an address may be in several clusters
+		addresses.DropRepeats(rec, &out.Selection)
+	}
 	out.Selection.Expand(rec)
 	for _, i := range out.Selection.Picks {
 		in := &rec.Instances[i]
@@ -141,7 +144,7 @@ type judged struct {
 }
 
 func hostOf(in *registry.Instance, s service) host {
-	at := in.Main()
+	at := addresses.FromURL(in.Main())
 	h := host{
 		InstanceID: in.ID, IP: at.Address, Port: at.Port, Weight: float64(in.Weight) / registry.DefaultWeight,
 		Healthy: in.Health.Within(registry.HealthWarning), Enabled: true, Ephemeral: true,

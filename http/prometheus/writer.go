@@ -1,13 +1,12 @@
 package prometheus
 
 import (
-	"net"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/edgecache/edgecache/http/face"
+	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -22,8 +21,7 @@ type writer struct {
 	group   []byte // the last one that was added to the list
 }
 
-// Add adds the selected instances of a service. Those without a host and a port
-// are no targets.
+// Add adds the selected instances of a service. Those without a host are no targets.
 func (w *writer) Add(out *registry.Result) error {
 	sel := out.Selection
 	if w.healthy {
@@ -38,13 +36,8 @@ func (w *writer) Add(out *registry.Result) error {
 }
 
 func (w *writer) instance(rec *registry.Record, in *registry.Instance) {
-	e := in.Main()
-	if w.port != "" {
-		if i := in.Endpoint(w.port); i >= 0 {
-			e = in.Endpoints[i]
-		}
-	}
-	target := targetOf(&e)
+	e := addresses.Selected(in, w.port)
+	target := targetOf(in, e)
 	if target == "" {
 		return
 	}
@@ -59,6 +52,7 @@ func (w *writer) instance(rec *registry.Record, in *registry.Instance) {
 	w.label("id", in.ID)
 	w.label("health", in.Health.String())
 	w.label("protocol", e.Protocol)
+	w.label("url", e.URL)
 	w.label("version", in.Version)
 	w.label("region", in.Region)
 	w.label("zone", in.Zone)
@@ -101,24 +95,18 @@ func (w *writer) Finish(gaps *face.Gaps) (face.Body, uint64, error) {
 	return body, body.Hash, nil
 }
 
-// targetOf returns host:port, or "" if the endpoint has none.
-func targetOf(e *registry.Endpoint) string {
-	if e.Port != 0 && e.Protocol != "unix" && e.Address != "" {
-		return net.JoinHostPort(e.Address, strconv.Itoa(int(e.Port)))
+// targetOf returns the target for an endpoint of an instance, or "" if it has no host.
+func targetOf(in *registry.Instance, e registry.Endpoint) string {
+	if written, _ := in.Metadata.Get(addresses.TargetKey); written != "" && e == in.Main() {
+		return written
 	}
-	u, err := url.Parse(e.URL)
-	if err != nil || u.Hostname() == "" {
+	if addresses.IsSocket(e) {
 		return ""
 	}
-	switch {
-	case u.Port() != "":
-		return u.Host
-	case u.Scheme == "https":
-		return net.JoinHostPort(u.Hostname(), "443")
-	case u.Scheme == "http":
-		return net.JoinHostPort(u.Hostname(), "80")
+	if of := addresses.FromURL(registry.Endpoint{URL: e.URL}); e.Port == 0 && of.Port != 0 {
+		e = of
 	}
-	return ""
+	return addresses.Text(e)
 }
 
 // labelName replaces what the name of a label may not have.

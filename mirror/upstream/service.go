@@ -273,6 +273,7 @@ func (s *service) filter(f *filtering, from *sender) error {
 		return err
 	}
 	f.Selection.DropStandbys(f.Record)
+	addresses.DropRepeats(f.Record, &f.Selection)
 	f.Selection.Expand(f.Record)
 	f.Selection.Picks = slices.DeleteFunc(f.Selection.Picks, func(at int32) bool { return f.Record.Instances[at].Weight == 0 })
 	return nil

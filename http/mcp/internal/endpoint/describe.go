@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -107,7 +108,9 @@ func (s *server) read(c face.Call, kind registry.Kind, into any) (*registry.Resu
 	if err != nil && !errors.Is(err, registry.ErrNoDocument) {
 		return nil, err
 	}
-	_ = json.Unmarshal(document, into) // an odd field counts as absent
+	d := json.NewDecoder(bytes.NewReader(document))
+	d.UseNumber()
+	_ = d.Decode(into) // an odd field counts as absent
 	s.include(&out.Answer)
 	if out.Details&registry.DetailPartial != 0 {
 		s.note("a registry of the kind %s that may know better has failed", kind)
