@@ -24,6 +24,7 @@ type worker struct {
 	client client
 	random *rand.Rand
 	view   *view  // in which the name is looked up
+	port   string // the name of the port that SRV records have; "": the main one
 	nested []byte // shop/web for a question about shop.web; empty without a tag
 
 	request traffic.Request // what the query will be counted as

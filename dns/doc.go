@@ -6,6 +6,7 @@
 //	web.service               instances of web: A, AAAA, SRV
 //	v1.web.service            only those with the tag v1
 //	_web._tcp.service         the same by RFC 2782; _v1 in place of _tcp is a tag
+//	web.service.grpc.port     SRV with the port that is named grpc
 //	host-1.node               the address of a machine on which instances run
 //	0a000001.addr             10.0.0.1, for the targets of SRV records
 //

@@ -55,7 +55,7 @@ func (w *worker) instances(datacenter string, ttl uint32) {
 	if w.q.kind != typeSRV {
 		selected.DropStandbys(rec)
 	}
-	l, n := w.s.layoutOf(rec), selected.Len(rec)
+	l, n := w.s.layoutOf(rec, selected.Port != ""), selected.Len(rec)
 	if n == 0 {
 		return
 	}
@@ -72,6 +72,9 @@ func (w *worker) instances(datacenter string, ttl uint32) {
 		at := w.draw()
 		if !selected.All {
 			at = selected.Picks[at]
+		}
+		if selected.Port != "" {
+			at = l.firsts[at] + int32(max(rec.Instances[at].Endpoint(selected.Port), 0))
 		}
 		p := &l.places[at]
 		if w.q.kind == typeSRV {

@@ -16,7 +16,8 @@ import (
 // the next query, which takes a small part of the record's own size.
 type layout struct {
 	hosts  []host  // without duplicates; the first is empty, and stands for none
-	places []place // one for each instance
+	places []place // one for each instance, or with firsts one for each endpoint
+	firsts []int32 // the place of each instance's main endpoint; nil: there are no others
 }
 
 // A host has either an address or a name.
@@ -29,7 +30,7 @@ type host struct {
 type place struct {
 	srv
 	v4, v6 int32 // the hosts for A and AAAA
-	twin   int32 // the first instance with the same SRV record
+	twin   int32 // the first place with the same SRV record
 }
 
 // An srv is what an SRV record says.
@@ -67,21 +68,39 @@ func families(main host, tagged4, tagged6 string) (v4, v6 netip.Addr) {
 }
 
 // mainOf returns the host and the port of an instance.
-func mainOf(in *registry.Instance) (host, uint16) {
-	e := addresses.FromURL(in.Main())
-	if e.Protocol == "unix" {
+func mainOf(in *registry.Instance) (host, uint16) { return reach(in.Main()) }
+
+// reach returns the host and the port of an endpoint.
+func reach(e registry.Endpoint) (host, uint16) {
+	if e = addresses.FromURL(e); e.Protocol == "unix" {
 		return host{}, 0
 	}
 	return hostOf(e.Address), e.Port
 }
 
+// familiesOf returns the addresses of an instance for A and AAAA. Consul takes none from its other tagged
+// addresses, so for its instances the node does not either.
+func (s *Server) familiesOf(rec *registry.Record, in *registry.Instance, main host) (v4, v6 netip.Addr) {
+	tagged4, tagged6 := taggedOf(rec, in)
+	v4, v6 = families(main, tagged4, tagged6)
+	part, _, merged := strings.Cut(in.ID, "/")
+	if known := s.o.Datacenters(); known.IsConsul(rec.Key.Registry) || merged && known.IsConsul(part) {
+		return v4, v6
+	}
+	other := addresses.OtherFamily(in)
+	if other.Is4() {
+		return cmp.Or(v4, other), v6
+	}
+	return v4, cmp.Or(v6, other)
+}
+
 // taggedOf returns lan_ipv4 and lan_ipv6 of an instance. One that is registered
 // without an address has those of its machine.
 func taggedOf(rec *registry.Record, in *registry.Instance) (v4, v6 string) {
-	if at := in.Endpoint("lan_ipv4"); at >= 0 {
+	if at := in.Endpoint(addresses.LANv4); at >= 0 {
 		v4 = in.Endpoints[at].Address
 	}
-	if at := in.Endpoint("lan_ipv6"); at >= 0 {
+	if at := in.Endpoint(addresses.LANv6); at >= 0 {
 		v6 = in.Endpoints[at].Address
 	}
 	// Parsing is slow, and a machine with one family has nothing to add.
@@ -99,11 +118,16 @@ func (s *Server) isNameOf(rec *registry.Record, name string) bool {
 	return ok && slices.ContainsFunc(s.domains, func(d domain) bool { return d.text == rest })
 }
 
-func (s *Server) layoutOf(rec *registry.Record) *layout {
-	if kept, ok := rec.Derived(&s.read).(*layout); ok {
+// layoutOf returns the layout of the main endpoints or, with named, of all.
+func (s *Server) layoutOf(rec *registry.Record, named bool) *layout {
+	owner := &s.read
+	if named {
+		owner = &s.ports
+	}
+	if kept, ok := rec.Derived(owner).(*layout); ok {
 		return kept
 	}
-	l := &layout{hosts: make([]host, 1, 1+len(rec.Instances)), places: make([]place, len(rec.Instances))}
+	l := &layout{hosts: make([]host, 1, 1+len(rec.Instances)), places: make([]place, 0, len(rec.Instances))}
 	hosts, twins, scale := map[host]int32{{}: 0}, map[srv]int32{}, weights.Of(rec.Instances)
 	number := func(h host) int32 {
 		at, known := hosts[h]
@@ -113,22 +137,35 @@ func (s *Server) layoutOf(rec *registry.Record) *layout {
 		}
 		return at
 	}
-	for i := range rec.Instances {
-		in, p := &rec.Instances[i], &l.places[i]
-		main, port := mainOf(in)
-		if main.name != "" && s.isNameOf(rec, main.name) { // it cannot be its own alias, so Consul takes the machine
+	add := func(in *registry.Instance, e registry.Endpoint) {
+		h, port := reach(e)
+		if h.name != "" && s.isNameOf(rec, h.name) { // it cannot be its own alias, so Consul takes the machine
 			if e, ok := parseElement(rawOf(rec, in)); ok {
-				main = hostOf(e.Node.Address)
+				h = hostOf(e.Node.Address)
 			}
 		}
-		tagged4, tagged6 := taggedOf(rec, in)
-		v4, v6 := families(main, tagged4, tagged6)
-		p.v4, p.v6 = number(host{address: v4}), number(host{address: v6})
-		p.srv = srv{number(main), max(in.Priority+1, in.Priority), scale.Whole(in.Weight), port} // Consul's priorities begin with 1
+		var p place
+		if !named {
+			v4, v6 := s.familiesOf(rec, in, h)
+			p.v4, p.v6 = number(host{address: v4}), number(host{address: v6})
+		}
+		p.srv = srv{number(h), max(in.Priority+1, in.Priority), scale.Whole(in.Weight), port} // Consul's priorities begin with 1
 		if _, known := twins[p.srv]; !known {
-			twins[p.srv] = int32(i)
+			twins[p.srv] = int32(len(l.places))
 		}
 		p.twin = twins[p.srv]
+		l.places = append(l.places, p)
 	}
-	return rec.Derive(&s.read, l).(*layout)
+	for i := range rec.Instances {
+		in := &rec.Instances[i]
+		if !named {
+			add(in, in.Main())
+			continue
+		}
+		l.firsts = append(l.firsts, int32(len(l.places)))
+		for _, e := range in.Endpoints {
+			add(in, e)
+		}
+	}
+	return rec.Derive(owner, l).(*layout)
 }

@@ -12,6 +12,7 @@ type target struct {
 	what       byte     // one of the constants below
 	service    []byte   // a part of the question
 	tag        []byte   // only instances with this tag; empty: all
+	port       []byte   // the name of the port for SRV records; empty: the main one
 	datacenter string   // the one that answers; it may be a part of the question
 	registries []string // to ask, in this order; "" stands for all
 	address    netip.Addr
@@ -90,10 +91,18 @@ func (q *question) split(end int) (kind []byte, parts, rest int) {
 
 var serviceKind = []byte("service")
 
-// located reads the labels that say where to look, like dc1, dc1.dc or east.peer.
-// The target is ofService if this node answers for that place.
+// located reads the labels that say where to look, like dc1, dc1.dc or east.peer, and before or
+// after them the name of a port, like grpc.port. The target is ofService if this node answers for that place.
 func (q *question) located(from, end int, datacenters *datacenter.Map) target {
 	domain := q.label(end)
+	var port []byte
+	switch {
+	case end-from < 2:
+	case string(q.label(end-1)) == "port":
+		port, end = q.label(end-2), end-2
+	case string(q.label(from+1)) == "port":
+		port, from = q.label(from), from+2
+	}
 	if from < end && string(q.label(end-1)) == "dc" {
 		end--
 	}
@@ -102,7 +111,7 @@ func (q *question) located(from, end int, datacenters *datacenter.Map) target {
 		if registries[0] == "" {
 			name = datacenters.Local()
 		}
-		return target{what: ofService, datacenter: name, registries: registries}
+		return target{what: ofService, port: port, datacenter: name, registries: registries}
 	}
 	for i := from; i < end; i++ {
 		switch {
@@ -120,7 +129,7 @@ func (q *question) located(from, end int, datacenters *datacenter.Map) target {
 // further if one does not exist.
 func (q *question) withoutKind(end int, datacenters *datacenter.Map, passesOn bool) target {
 	from, last := 0, q.label(end-1)
-	if q.label(0)[0] == '_' {
+	if q.label(0)[0] == '_' || string(q.label(0)) == "port" {
 		from++
 	}
 	switch {

@@ -86,3 +86,28 @@ func TestTheDatacenterMayBeLearnedLater(t *testing.T) {
 	n.expect(t, "v1.web.service.eu.west.consul", miekg.TypeSRV, "1 1 80 0a000001.addr.eu.west.consul., 10.0.0.1")
 	n.expect(t, "0a000001.addr.eu.west.consul", miekg.TypeA, "10.0.0.1")
 }
+
+func TestANameMayChooseThePortOfSRVRecords(t *testing.T) {
+	n, _ := startDatacenters(t)
+	both := instance("a", "10.0.0.1", 80, "v1")
+	both.Endpoints = append(both.Endpoints, registry.Endpoint{Name: "gRPC", Address: "10.0.1.1", Port: 9090})
+	n.from.Put("ports", instance("b", "10.0.0.2", 80), both)
+	for _, name := range []string{"_ports._tcp.service.grpc.port", "v1.ports.service.GRPC.port", "_ports._tcp.grpc.port",
+		"ports.service.grpc.port.prod.dc", "ports.service.prod.dc.grpc.port"} {
+		n.expect(t, name+".consul", miekg.TypeSRV, "1 1 9090 0a000101.addr.prod.consul., 10.0.1.1")
+	}
+	n.expect(t, "ports.service.grpc.port.consul", miekg.TypeA, "10.0.0.1, 10.0.0.2") // as in Consul
+	n.expect(t, "none.service.grpc.port.consul", miekg.TypeSRV, "NXDOMAIN")
+	n.expect(t, "ports.service.grpc.port.east.peer.consul", miekg.TypeSRV, "REFUSED")
+	for _, name := range []string{"ports.service.other.port", "port", "grpc.port", "service.grpc.port", "_tcp.service.grpc.port", "port.prod.dc", "dc.grpc.port"} {
+		n.expect(t, name+".consul", miekg.TypeSRV, "NOERROR")
+	}
+}
+
+func TestOnlyConsulsOwnNamesGiveItsInstancesASecondFamily(t *testing.T) {
+	n, _ := startDatacenters(t)
+	in := instance("a", "10.0.0.1", 80)
+	in.Endpoints = append(in.Endpoints, registry.Endpoint{Name: "public", Address: "2001:db8::1", Port: 80})
+	n.from.Put("tagged", in)
+	n.expect(t, "tagged.service.consul", miekg.TypeAAAA, "NOERROR")
+}

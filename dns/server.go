@@ -30,6 +30,7 @@ type Server struct {
 	worst   registry.Health // of the instances in answers
 	domains []domain
 	views   atomic.Pointer[map[string]*view] // by registry; the map is replaced, never changed
+	ports   registry.Owner                   // of the layout with all endpoints, which only queries for named ports make
 	read    registry.Owner                   // of the layout that is kept with each record
 
 	asked unmatched.Patterns[string] // the domains that are not there by default

@@ -3,6 +3,7 @@ package dns
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +12,9 @@ import (
 
 // service answers a question about a service.
 func (w *worker) service(t *target) ([]byte, outcome) {
+	if w.port = ""; w.q.kind == typeSRV { // as in Consul, addresses do not depend on the port
+		w.port = asString(t.port)
+	}
 	var err error
 	for _, name := range t.registries {
 		w.view = w.s.viewOf(name)
@@ -155,25 +159,39 @@ func firstFound(err, failure error) error {
 }
 
 // findExactly looks up the service of exactly this name. If none of its instances
-// has the tag, another spelling of the tag counts.
+// has the tag or the port, another spelling of those counts.
 func (w *worker) findExactly(name, tag string, fetch bool) error {
-	err := w.ask(name, tag, fetch)
-	if err != nil || tag == "" || w.result.Selection.Len(w.result.Record) > 0 {
+	err := w.ask(name, tag, w.port, fetch)
+	if err != nil || tag == "" && w.port == "" || w.result.Selection.Len(w.result.Record) > 0 {
 		return err
 	}
+	otherTag, otherPort := tag, w.port
 	for i := range w.result.Record.Instances {
-		for _, t := range w.result.Record.Instances[i].Tags {
-			if t != tag && len(t) == len(tag) && strings.EqualFold(t, tag) {
-				return w.ask(name, t, fetch)
-			}
+		in := &w.result.Record.Instances[i]
+		t := slices.IndexFunc(in.Tags, func(t string) bool { return sameLabel(t, tag) })
+		p := slices.IndexFunc(in.Endpoints, func(e registry.Endpoint) bool { return sameLabel(e.Name, w.port) })
+		if tag != "" && t < 0 || w.port != "" && p < 0 {
+			continue
+		}
+		if t >= 0 {
+			otherTag = in.Tags[t]
+		}
+		if p >= 0 {
+			otherPort = in.Endpoints[p].Name
+		}
+		if otherTag != tag || otherPort != w.port {
+			return w.ask(name, otherTag, otherPort, fetch)
 		}
 	}
 	return nil
 }
 
-func (w *worker) ask(name, tag string, fetch bool) error {
+// sameLabel reports whether two texts differ at most by case.
+func sameLabel(a, b string) bool { return len(a) == len(b) && strings.EqualFold(a, b) }
+
+func (w *worker) ask(name, tag, port string, fetch bool) error {
 	w.lookup = registry.Query{Registry: w.view.registry, Name: name, Kind: registry.KindService, MaxAge: -1, OnlyCached: !fetch,
-		Tentative: !w.patient && !w.lastResort, Timeout: w.s.o.Timeout, Select: registry.Select{Health: w.s.worst}}
+		Tentative: !w.patient && !w.lastResort, Timeout: w.s.o.Timeout, Select: registry.Select{Health: w.s.worst, Port: port}}
 	if tag != "" {
 		w.tags[0] = tag
 		w.lookup.Select.Tags = w.tags[:]
