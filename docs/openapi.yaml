@@ -2710,7 +2710,7 @@ components:
       headers:
         Cache-Status: {description: How the answer came about., schema: {type: string}}
         Age: {description: Seconds since the registries said so., schema: {type: integer}}
-        Edgecache-Index: {description: The value for `index`, to wait for the name to appear., schema: {type: integer}}
+        Edgecache-Index: {description: "The value for `index`, to wait for the name to appear.", schema: {type: integer}}
         Edgecache-Registry: {description: The registry whose record has no document., schema: {type: string}}
         Edgecache-Filter: {$ref: "#/components/headers/Edgecache-Filter"}
         Cache-Control: {description: no-cache., schema: {type: string}}
@@ -3526,7 +3526,7 @@ components:
             required: [name, state, address, zone, version, synced, lag, delay_ms]
             additionalProperties: false
             properties: &member_properties
-              id: {type: string, description: Unique, unlike the name.}
+              id: {type: string, description: "Unique, unlike the name."}
               name: {type: string}
               state: {type: string, enum: [alive, suspect, failed, left, expelled]}
               address: {type: string}

@@ -50,6 +50,9 @@ func TestClientsGeneratedFromTheNodesOpenAPIFileWork(t *testing.T) {
 	data, admin := "http://"+n.Data, "http://"+n.Admin
 	file := admin + "/v1/openapi.yaml"
 
+	t.Run("a validator", func(t *testing.T) {
+		runIn(t, "../docs", filepath.Join(tools, "bin/python"), "-m", "openapi_spec_validator", "openapi.yaml")
+	})
 	t.Run("Python", func(t *testing.T) {
 		dir := filepath.Dir(testkit.Files(t, "generator.yaml", "post_hooks: []\n")) // the hooks only format the code
 		testkit.CopyFile(t, "testdata/openapi/client.py", filepath.Join(dir, "client.py"))

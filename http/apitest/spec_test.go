@@ -72,3 +72,27 @@ func TestUnseenShrinksWithWhatIsSeen(t *testing.T) {
 		t.Errorf("%d unseen before and %d after, want 4 fewer", before, after)
 	}
 }
+
+// In {description: one, two} the comma begins a new key. A schema may have any key, so validators miss that there.
+func TestEachKeyOfTheFileHasAValue(t *testing.T) {
+	s, err := apitest.Load("../../docs/openapi.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var walk func(path string, value any)
+	walk = func(path string, value any) {
+		switch value := value.(type) {
+		case nil:
+			t.Errorf("%s has no value: quote a text with a comma", path)
+		case map[string]any:
+			for key, inner := range value {
+				walk(path+"/"+key, inner)
+			}
+		case []any:
+			for _, inner := range value {
+				walk(path, inner)
+			}
+		}
+	}
+	walk("", s.Root)
+}
