@@ -1,8 +1,12 @@
 package deploy_test
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/registry/kubernetes/kubernetestest"
@@ -76,4 +80,57 @@ func TestARealAPIServerAcceptsWhatTheChartRenders(t *testing.T) {
 			t.Errorf("with sites: %s %s: %v", o.Kind, o.Metadata.Name, err)
 		}
 	}
+	t.Run("with any name", func(t *testing.T) {
+		for _, name := range []string{"1234", "true", "shop.eu", "edgecache" + strings.Repeat("x", 39) + "--y.z"} {
+			helm(t, cluster, "install", name, "1234", "--set", "leaves.enabled=true,leaves.insecure=true", "--set-string", "tlsSecret=1,storage.class=2")
+		}
+	})
+	t.Run("in an upgrade that turns DNS on", func(t *testing.T) {
+		// Helm 3 always patches so.
+		const patches, leaves = "--server-side=false", "--set=leaves.enabled=true,leaves.insecure=true"
+		helm(t, cluster, "install", "edgecache", "new", patches, leaves, "--set=dns=true")
+		helm(t, cluster, "install", "edgecache", "old", patches, leaves)
+		_, before := portsIn(t, cluster, "old")
+		helm(t, cluster, "upgrade", "edgecache", "old", patches, leaves, "--set=dns=true")
+		want, _ := portsIn(t, cluster, "new")
+		if got, after := portsIn(t, cluster, "old"); got != want || after != before {
+			t.Errorf("the upgrade gives %s at %s, want %s at %s", got, after, want, before)
+		}
+	})
+}
+
+// helm installs or upgrades a release.
+func helm(t *testing.T, cluster *kubernetestest.Cluster, verb, release, namespace string, args ...string) {
+	t.Helper()
+	if _, err := runHelm(t, append([]string{verb, release, "chart", "--namespace", namespace, "--create-namespace",
+		"--kube-apiserver", cluster.Address(), "--kube-ca-file", cluster.CA(), "--kube-token", kubernetestest.AdminToken}, args...)...); err != nil {
+		t.Fatalf("%s %s: %v", verb, release, err)
+	}
+}
+
+// portsIn returns the ports of the Services and the pods in a namespace, and the addresses of the Services.
+func portsIn(t *testing.T, cluster *kubernetestest.Cluster, namespace string) (ports, addresses string) {
+	t.Helper()
+	type withPorts struct{ Ports []map[string]any }
+	for _, kind := range []string{"Service", "StatefulSet", "DaemonSet"} {
+		var list struct {
+			Items []struct {
+				Spec struct {
+					withPorts
+					ClusterIP string
+					Template  struct {
+						Spec struct{ Containers []withPorts }
+					}
+				}
+			}
+		}
+		text, err := cluster.Do(http.MethodGet, strings.Replace(collections[kind], "default", namespace, 1), nil)
+		if err = errors.Join(err, json.Unmarshal(text, &list)); err != nil {
+			t.Fatal(err)
+		}
+		for _, item := range list.Items {
+			ports, addresses = ports+fmt.Sprint(item.Spec.Ports, item.Spec.Template), addresses+" "+item.Spec.ClusterIP
+		}
+	}
+	return ports, addresses
 }

@@ -28,8 +28,12 @@ func render(t *testing.T, args ...string) (manifests string, err error) {
 
 func renderRelease(t *testing.T, release string, args ...string) (manifests string, err error) {
 	t.Helper()
-	helm := exec.Command(filepath.Join(registrytest.Installed(t, "helm"), "bin/helm"),
-		append([]string{"template", release, "chart", "--namespace", "default", "--kube-version", "1.34.0"}, args...)...)
+	return runHelm(t, append([]string{"template", release, "chart", "--namespace", "default", "--kube-version", "1.34.0"}, args...)...)
+}
+
+func runHelm(t *testing.T, args ...string) (output string, err error) {
+	t.Helper()
+	helm := exec.Command(filepath.Join(registrytest.Installed(t, "helm"), "bin/helm"), args...)
 	home := t.TempDir() // Helm must not read the user's plugins and clusters
 	helm.Env = []string{"HOME=" + home, "KUBECONFIG=" + filepath.Join(home, "none")}
 	var out, errs bytes.Buffer

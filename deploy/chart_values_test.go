@@ -54,9 +54,11 @@ func TestEachReleaseHasAKeyOfItsOwn(t *testing.T) {
 		{"edgecache", "replicas=3", "edgecache-gossip"},
 		{"edgecache-2", "kind=DaemonSet", "edgecache-2-gossip"},
 		{"shop", "replicas=3", "shop-edgecache-gossip"},
+		{"1234", "replicas=3", "edgecache-1234-gossip"},
+		{"shop.eu", "replicas=3", "shop-eu-edgecache-gossip"},
 		{"shop", "gossipSecret=edgecache-gossip", "edgecache-gossip"},
 	} {
-		if manifests, err := renderRelease(t, row.release, "--set", row.value); err != nil || !strings.Contains(manifests, "secretName: "+row.want+",") {
+		if manifests, err := renderRelease(t, row.release, "--set", row.value); err != nil || !strings.Contains(manifests, `secretName: "`+row.want+`",`) {
 			t.Errorf("%+v: the manifests lack that Secret: %v", row, err)
 		}
 	}

@@ -4,15 +4,15 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: edgecache
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/name: edgecache
-      app.kubernetes.io/instance: edgecache
+      app.kubernetes.io/instance: "edgecache"
   policyTypes: [Ingress]
   ingress:
     - ports:
@@ -25,7 +25,7 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: edgecache
-              app.kubernetes.io/instance: edgecache
+              app.kubernetes.io/instance: "edgecache"
 
 ---
 # Source: edgecache/templates/access.yaml
@@ -33,10 +33,10 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: edgecache
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 automountServiceAccountToken: false
 ---
 # Source: edgecache/templates/config.yaml
@@ -44,10 +44,10 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: edgecache
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 data:
   edgecache.yaml: |
     gossip:
@@ -75,7 +75,7 @@ metadata:
   name: default-edgecache
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 rules:
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
   - {apiGroups: [""], resources: [services], verbs: [list, watch]}
@@ -87,10 +87,10 @@ metadata:
   name: default-edgecache
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: default-edgecache}
 subjects:
-  - {kind: ServiceAccount, name: edgecache, namespace: default}
+  - {kind: ServiceAccount, name: edgecache, namespace: "default"}
 
 ---
 # Source: edgecache/templates/services.yaml
@@ -98,14 +98,14 @@ apiVersion: v1
 kind: Service
 metadata:
   name: edgecache
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 spec:
   selector:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
   # Clients ask the node on their machine, and another one while that restarts.
   trafficDistribution: PreferSameNode
   ports:
@@ -117,16 +117,16 @@ apiVersion: v1
 kind: Service
 metadata:
   name: edgecache-peers
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
   ports:
     - {name: peers, port: 7402, targetPort: peers}
 
@@ -136,10 +136,10 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata:
   name: edgecache
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 spec:
   # A node that is back needs some seconds to get the invalidations that it missed.
   # Until then the next one must not stop.
@@ -148,12 +148,12 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: edgecache
-      app.kubernetes.io/instance: edgecache
+      app.kubernetes.io/instance: "edgecache"
   template:
     metadata:
       labels:
         app.kubernetes.io/name: edgecache
-        app.kubernetes.io/instance: edgecache
+        app.kubernetes.io/instance: "edgecache"
       annotations:
         # Another configuration restarts the nodes, one after the other.
         checksum/config: d0169c548244bce9edc7d425c41ca2449026550f9836ab2aa2270f33e1f8934c
@@ -225,6 +225,6 @@ spec:
         - name: config
           configMap: {name: edgecache}
         - name: gossip
-          secret: {secretName: edgecache-gossip, defaultMode: 0440}
+          secret: {secretName: "edgecache-gossip", defaultMode: 0440}
         - name: data
           emptyDir: {sizeLimit: 8Gi}

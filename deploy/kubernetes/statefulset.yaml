@@ -4,15 +4,15 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: edgecache
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/name: edgecache
-      app.kubernetes.io/instance: edgecache
+      app.kubernetes.io/instance: "edgecache"
   policyTypes: [Ingress]
   ingress:
     - ports:
@@ -25,7 +25,7 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: edgecache
-              app.kubernetes.io/instance: edgecache
+              app.kubernetes.io/instance: "edgecache"
 
 ---
 # Source: edgecache/templates/disruption.yaml
@@ -34,16 +34,16 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: edgecache
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 spec:
   maxUnavailable: 1
   selector:
     matchLabels:
       app.kubernetes.io/name: edgecache
-      app.kubernetes.io/instance: edgecache
+      app.kubernetes.io/instance: "edgecache"
 
 ---
 # Source: edgecache/templates/access.yaml
@@ -51,10 +51,10 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: edgecache
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 automountServiceAccountToken: false
 ---
 # Source: edgecache/templates/config.yaml
@@ -62,10 +62,10 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: edgecache
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 data:
   edgecache.yaml: |
     gossip:
@@ -93,7 +93,7 @@ metadata:
   name: default-edgecache
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 rules:
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
   - {apiGroups: [""], resources: [services], verbs: [list, watch]}
@@ -105,10 +105,10 @@ metadata:
   name: default-edgecache
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: default-edgecache}
 subjects:
-  - {kind: ServiceAccount, name: edgecache, namespace: default}
+  - {kind: ServiceAccount, name: edgecache, namespace: "default"}
 
 ---
 # Source: edgecache/templates/services.yaml
@@ -116,14 +116,14 @@ apiVersion: v1
 kind: Service
 metadata:
   name: edgecache
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 spec:
   selector:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
   ports:
     - {name: http, port: 7400, targetPort: http}
 ---
@@ -133,16 +133,16 @@ apiVersion: v1
 kind: Service
 metadata:
   name: edgecache-peers
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
   ports:
     - {name: peers, port: 7402, targetPort: peers}
 
@@ -152,10 +152,10 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: edgecache
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: edgecache
-    app.kubernetes.io/instance: edgecache
+    app.kubernetes.io/instance: "edgecache"
 spec:
   # A node that is back needs some seconds to get the invalidations that it missed.
   # Until then the next one must not stop.
@@ -166,12 +166,12 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: edgecache
-      app.kubernetes.io/instance: edgecache
+      app.kubernetes.io/instance: "edgecache"
   template:
     metadata:
       labels:
         app.kubernetes.io/name: edgecache
-        app.kubernetes.io/instance: edgecache
+        app.kubernetes.io/instance: "edgecache"
       annotations:
         # Another configuration restarts the nodes, one after the other.
         checksum/config: 80f62e53b7d94373b18100fe3d1e1be7489cae41c14f2e52b711ea414ff25923
@@ -195,14 +195,14 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: edgecache
-              app.kubernetes.io/instance: edgecache
+              app.kubernetes.io/instance: "edgecache"
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: edgecache
-              app.kubernetes.io/instance: edgecache
+              app.kubernetes.io/instance: "edgecache"
       containers:
         - name: edgecache
           image: edgecache:latest
@@ -256,7 +256,7 @@ spec:
         - name: config
           configMap: {name: edgecache}
         - name: gossip
-          secret: {secretName: edgecache-gossip, defaultMode: 0440}
+          secret: {secretName: "edgecache-gossip", defaultMode: 0440}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

@@ -1,6 +1,15 @@
-{{/* The name of everything in the release, without a repetition in "edgecache-edgecache". */}}
+{{/*
+The name of everything in the release, without a repetition in "edgecache-edgecache". Unlike that of a release,
+the name of a Service has no dots, and only recent clusters let it begin with a digit. A release keeps a name that it has.
+*/}}
 {{- define "edgecache.name" -}}
-{{- if contains "edgecache" .Release.Name }}{{ .Release.Name | trunc 50 | trimSuffix "-" }}{{ else }}{{ printf "%s-edgecache" (.Release.Name | trunc 40 | trimSuffix "-") }}{{ end }}
+{{- $name := printf "%s-edgecache" (.Release.Name | trunc 40 | trimSuffix "-") }}
+{{- if contains "edgecache" .Release.Name }}{{ $name = trunc 50 .Release.Name }}{{ end }}
+{{- $name = replace "." "-" $name | trimAll "-" }}
+{{- if and (regexMatch "^[0-9]" $name) (not (and .Release.IsUpgrade (lookup "v1" "Service" .Release.Namespace $name))) }}
+{{- $name = printf "edgecache-%s" .Release.Name | replace "." "-" | trunc 50 | trimAll "-" }}
+{{- end }}
+{{- $name }}
 {{- if .Parent }}-leaves{{ end }}
 {{- end }}
 
@@ -41,12 +50,12 @@ with values of its own, and .Parent is the name by which they find the members.
 
 {{- define "edgecache.selector" -}}
 app.kubernetes.io/name: edgecache{{ if .Parent }}-leaf{{ end }}
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
 {{- define "edgecache.metadata" -}}
 name: {{ include "edgecache.name" . }}
-namespace: {{ .Release.Namespace }}
+namespace: {{ quote .Release.Namespace }}
 labels:
   {{- include "edgecache.selector" . | nindent 2 }}
 {{- end }}
@@ -61,7 +70,10 @@ labels:
 {{/* The namespaces that such registries read, separated by spaces. "*" stands for all. */}}
 {{- define "edgecache.namespaces" -}}
 {{- range .Values.config.registries }}
-{{- if and (eq .type "kubernetes") (not .address) (not .kubeconfig) }} {{ .namespaces | default "*" | join " " }}{{ end }}
+{{- if and (eq .type "kubernetes") (not .address) (not .kubeconfig) }}
+{{- $namespaces := .namespaces | default "*" }}
+{{- range ternary $namespaces (list $namespaces) (kindIs "slice" $namespaces) }} {{ include "edgecache.text" . }}{{ end }}
+{{- end }}
 {{- end }}
 {{- end }}
 

@@ -40,7 +40,7 @@ metadata:
     {{- include "edgecache.selector" $ | nindent 4 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: {{ $kind }}, name: {{ $name }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ include "edgecache.name" $ }}, namespace: {{ $.Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ include "edgecache.name" $ }}, namespace: {{ quote $.Release.Namespace }}}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -70,7 +70,8 @@ spec:
       {{- toYaml . | nindent 6 }}
       {{- end }}
       containers:
-        - name: edgecache
+        {{- /* A patch would merge the two ports of DNS, see dns.yaml. It replaces a container of another name as a whole. */}}
+        - name: edgecache{{ if .Values.dns }}-dns{{ end }}
           {{- if kindIs "string" .Values.image }}
           image: {{ .Values.image }}
           {{- else }}
@@ -155,7 +156,7 @@ spec:
             - {name: tls, mountPath: /etc/edgecache/tls, readOnly: true}
             {{- end }}
             {{- range .Values.mounts }}
-            - {name: {{ .name }}, mountPath: /etc/edgecache/{{ .name }}, readOnly: true}
+            - {name: {{ quote .name }}, mountPath: /etc/edgecache/{{ .name }}, readOnly: true}
             {{- end }}
       volumes:
         - name: edgecache-tmp
@@ -168,18 +169,18 @@ spec:
           {{- end }}
         {{- if not .Parent }}
         - name: gossip
-          secret: {secretName: {{ .Values.gossipSecret | default (printf "%s-gossip" $name) }}, defaultMode: 0440}
+          secret: {secretName: {{ .Values.gossipSecret | default (printf "%s-gossip" $name) | quote }}, defaultMode: 0440}
         {{- else if $leaves.tokenSecret }}
         - name: leaves-token
-          secret: {secretName: {{ $leaves.tokenSecret }}, defaultMode: 0440}
+          secret: {secretName: {{ quote $leaves.tokenSecret }}, defaultMode: 0440}
         {{- end }}
         {{- if and $leaves.enabled $leaves.tlsSecret }}
         - name: leaves-tls
-          secret: {secretName: {{ $leaves.tlsSecret }}, defaultMode: 0440{{ if .Parent }}, items: [{key: ca.crt, path: ca.crt}]{{ end }}}
+          secret: {secretName: {{ quote $leaves.tlsSecret }}, defaultMode: 0440{{ if .Parent }}, items: [{key: ca.crt, path: ca.crt}]{{ end }}}
         {{- end }}
         {{- if .Values.tlsSecret }}
         - name: tls
-          secret: {secretName: {{ .Values.tlsSecret }}, defaultMode: 0440}
+          secret: {secretName: {{ quote .Values.tlsSecret }}, defaultMode: 0440}
         {{- end }}
         {{- with .Values.mounts }}
         {{- toYaml . | nindent 8 }}
@@ -194,7 +195,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.class }}
-        storageClassName: {{ . }}
+        storageClassName: {{ quote . }}
         {{- end }}
         resources: {requests: {storage: {{ .Values.storage.size }}}}
   {{- end }}

@@ -24,8 +24,7 @@ spec:
     - {name: admin, port: 7401, targetPort: admin}
     {{- end }}
     {{- if .Values.dns }}
-    - {name: dns, port: 53, targetPort: dns, protocol: UDP}
-    - {name: dns-tcp, port: 53, targetPort: dns-tcp}
+    {{- include "edgecache.dnsPorts" . | nindent 4 }}
     {{- end }}
     {{- range include "edgecache.mirrors" . | splitList " " | compact }}
     - {name: mirror-{{ . }}, port: {{ . }}, targetPort: mirror-{{ . }}}
@@ -39,7 +38,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "edgecache.name" $ }}-sites
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "edgecache.selector" $ | nindent 4 }}
 spec:
@@ -61,7 +60,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "edgecache.name" . }}-peers
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ quote .Release.Namespace }}
   labels:
     {{- include "edgecache.selector" . | nindent 4 }}
 spec:
