@@ -11,8 +11,10 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/textfile"
@@ -28,7 +30,7 @@ const (
 
 // Options configure a Client.
 type Options struct {
-	Address string        // host:port or a URL; without a scheme, https if CAFile or TLS is set, and else http
+	Address string        // host:port or a URL, or several with commas between; without a scheme, https if CAFile, TLS or another URL asks for it, and else http
 	Token   string        // sent as a bearer token; "": none
 	CAFile  string        // PEM file of the authorities to trust; "": the system's
 	TLS     *tls.Config   // nil: Go's defaults; CAFile is added to a copy
@@ -39,10 +41,16 @@ type Options struct {
 	UserAgent string // names the program in the node's audit log; "": Go's default
 }
 
-// A Client talks to one node. It is safe for concurrent use. It ignores proxies
-// that the environment names, and does not follow redirects.
+// A Client talks to one node at a time. It is safe for concurrent use. It ignores
+// proxies that the environment names, and does not follow redirects.
+//
+// With several nodes, it begins with the first, and stays with the one that has answered
+// last. Lookups, lists, searches and watches go on to the next node if one fails, or
+// is silent for two seconds. A write goes on only if it surely was not made. Any other
+// call goes on only if it has got no connection.
 type Client struct {
-	base    string // scheme and host, without a slash at the end
+	nodes   []string     // scheme and host of each, without a slash at the end
+	inUse   atomic.Int64 // the position in nodes that calls begin with
 	token   string
 	timeout time.Duration
 	silence time.Duration
@@ -51,7 +59,7 @@ type Client struct {
 	http    *http.Client
 }
 
-// New returns a client for the node at o.Address. It reads o.CAFile, but sends
+// New returns a client for the nodes at o.Address. It reads o.CAFile, but sends
 // nothing.
 func New(o Options) (*Client, error) {
 	config := o.TLS
@@ -65,14 +73,18 @@ func New(o Options) (*Client, error) {
 		}
 		config.RootCAs = pool
 	}
-	base, err := baseURL(o.Address, config != nil)
-	if err != nil {
-		return nil, err
+	var nodes []string
+	for address := range strings.SplitSeq(o.Address, ",") {
+		base, err := baseURL(strings.TrimSpace(address), config != nil || strings.Contains(o.Address, "https://"))
+		if err != nil {
+			return nil, err
+		}
+		nodes = append(nodes, base)
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.Proxy, transport.TLSClientConfig, transport.MaxIdleConnsPerHost = nil, config, 100
 	return &Client{
-		base: base, token: o.Token,
+		nodes: nodes, token: o.Token,
 		timeout: cmp.Or(o.Timeout, defaultTimeout), silence: cmp.Or(o.Silence, defaultSilence),
 		agent: o.UserAgent, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		http: &http.Client{
@@ -104,13 +116,13 @@ func baseURL(address string, secure bool) (string, error) {
 	return u.Scheme + "://" + u.Host, nil
 }
 
-// Address returns the node's address as a URL.
-func (c *Client) Address() string { return c.base }
+// Address returns the URL of the node in use.
+func (c *Client) Address() string { return c.nodes[c.inUse.Load()] }
 
 // Close closes idle connections. Requests in flight go on.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// A call is one request to the node.
+// A call is one request, which may go to several nodes.
 type call struct {
 	method string // "": GET
 	path   string // escaped
@@ -121,6 +133,18 @@ type call struct {
 	wait   time.Duration // how long the node is asked to wait
 
 	busy func(context.Context) bool // asks whether the node has a reason to take longer; nil: it never has
+
+	purpose purpose
+	node    *int                      // the position of the node to begin with; nil: the one in use
+	judge   func(answer, error) error // returns the error of one node's answer; nil: the one that it has
+}
+
+// judged applies the call's judge.
+func (k *call) judged(a answer, err error) (answer, error) {
+	if k.judge != nil {
+		err = k.judge(a, err)
+	}
+	return a, err
 }
 
 // limit returns a context that ends when the call has taken too long.
@@ -133,14 +157,17 @@ func (k *call) limit(ctx context.Context, timeout time.Duration) (context.Contex
 
 // An answer is a node's whole response.
 type answer struct {
-	status int
+	status int // 0: there is no response
 	header http.Header
 	body   []byte
+
+	node      int  // its position in Client.nodes
+	connected bool // the request may have reached it; not known of a read
 }
 
 // request builds the HTTP request of a call.
-func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
-	target := c.base + k.path
+func (c *Client) request(ctx context.Context, node int, k call) (*http.Request, error) {
+	target := c.nodes[node] + k.path
 	if len(k.query) > 0 {
 		target += "?" + k.query.Encode()
 	}
@@ -174,28 +201,32 @@ func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
 	return req, nil
 }
 
-// do sends a call and reads the answer. A status from 300 on is returned as a
-// *Problem, except 304 and those in ok.
-func (c *Client) do(ctx context.Context, k call, ok ...int) (answer, error) {
+// ask is [Client.do] for one node.
+func (c *Client) ask(ctx context.Context, node int, k call, ok []int) (answer, error) {
+	var connected atomic.Bool
+	if k.purpose != toRead {
+		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
+	}
+	a := answer{node: node}
 	ctx, cancel := k.limit(ctx, c.timeout)
 	defer cancel()
-	req, err := c.request(ctx, k)
+	req, err := c.request(ctx, node, k)
 	if err != nil {
-		return answer{}, err
+		return a, err
 	}
 	resp, err := c.http.Do(req)
-	if err != nil {
-		return answer{}, err
+	if a.connected = connected.Load(); err != nil {
+		return a, err
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxBody+1))
 	if err != nil {
-		return answer{}, fmt.Errorf("%s %s: %w", req.Method, req.URL.Redacted(), err)
+		return a, fmt.Errorf("%s %s: %w", req.Method, req.URL.Redacted(), err)
 	}
 	if len(body) > maxBody {
-		return answer{}, fmt.Errorf("%s %s: answer is longer than %d bytes", req.Method, req.URL.Redacted(), maxBody)
+		return a, fmt.Errorf("%s %s: answer is longer than %d bytes", req.Method, req.URL.Redacted(), maxBody)
 	}
-	a := answer{status: resp.StatusCode, header: resp.Header, body: body}
+	a.status, a.header, a.body = resp.StatusCode, resp.Header, body
 	for _, status := range ok {
 		if a.status == status {
 			return a, nil
@@ -209,20 +240,22 @@ func (c *Client) do(ctx context.Context, k call, ok ...int) (answer, error) {
 
 // call sends a call and decodes the answer's JSON into out.
 func (c *Client) call(ctx context.Context, k call, out any, ok ...int) (answer, error) {
-	a, err := c.do(ctx, k, ok...)
-	if err != nil {
-		return a, err
+	k.judge = func(a answer, err error) error {
+		if err != nil {
+			return err
+		}
+		if err := json.Unmarshal(a.body, out); err != nil {
+			return fmt.Errorf("%s%s: status %d with a body that is not the expected JSON: %w (is it an edgecache node?)",
+				c.nodes[a.node], k.path, a.status, err)
+		}
+		return nil
 	}
-	if err := json.Unmarshal(a.body, out); err != nil {
-		return a, fmt.Errorf("%s%s: status %d with a body that is not the expected JSON: %w (is it an edgecache node?)",
-			c.base, k.path, a.status, err)
-	}
-	return a, nil
+	return c.do(ctx, k, ok...)
 }
 
 // unconfirmed returns the error for a success that lacks what a node confirms a change with.
 func (c *Client) unconfirmed(k call, a answer) error {
-	return fmt.Errorf("%s%s: status %d without a confirmation (is it an edgecache node?)", c.base, k.path, a.status)
+	return fmt.Errorf("%s%s: status %d without a confirmation (is it an edgecache node?)", c.nodes[a.node], k.path, a.status)
 }
 
 // escape escapes a name for the end of a path. Slashes in the name stay, unless

@@ -1,4 +1,4 @@
-// Package client talks to an edgecache node. It looks services up, lists them
+// Package client talks to edgecache nodes. It looks services up, lists them
 // and watches them. On the admin port it also invalidates, and reads the node's
 // state. Begin with [New] and [Client.Lookup]. For values that a program needs
 // very often, [OpenNear] keeps them in its own memory, and up to date.
@@ -6,7 +6,7 @@
 // If a node refuses a request or cannot answer it, the error is a [*Problem].
 // If that is because something does not exist, the error matches [ErrNotFound].
 //
-//	c, err := client.New(client.Options{Address: "127.0.0.1:7400"})
+//	c, err := client.New(client.Options{Address: "10.0.0.1:7400,10.0.0.2:7400"})
 //	…
 //	web, err := c.Lookup(ctx, "web", client.Query{Zone: "eu-1a"})
 //	switch {

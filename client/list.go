@@ -45,7 +45,7 @@ func (c *Client) ListPage(ctx context.Context, q ListQuery) (ListPage, error) {
 		path = "/v1/registries/" + url.PathEscape(q.Registry) + "/services"
 	}
 	var page ListPage
-	_, err := c.call(ctx, call{path: path, query: v}, &page)
+	_, err := c.call(ctx, call{purpose: toRead, path: path, query: v}, &page)
 	return page, err
 }
 

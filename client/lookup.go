@@ -55,7 +55,7 @@ func (c *Client) view(ctx context.Context, name, view string, q Query) (answer, 
 	}
 	v := q.values()
 	v.Set("view", view)
-	return c.do(ctx, call{path: q.path(name), query: v, header: q.header()})
+	return c.do(ctx, call{purpose: toRead, path: q.path(name), query: v, header: q.header()})
 }
 
 func (c *Client) service(ctx context.Context, name string, k call, q Query) (*Service, error) {
@@ -65,20 +65,25 @@ func (c *Client) service(ctx context.Context, name string, k call, q Query) (*Se
 	if err := registry.CheckName(name); err != nil && q.Kind != registry.KindValue && q.Registry == "" {
 		return nil, fmt.Errorf("service %q: %w; for a key in Redis, ask for the kind value", name, err)
 	}
-	k.path = q.path(name)
+	var s *Service
+	k.path, k.purpose = q.path(name), toRead
+	k.judge = func(a answer, err error) error {
+		if err != nil || a.status == http.StatusNotModified {
+			return err
+		}
+		if s, err = decodeService(a.body); err != nil {
+			return fmt.Errorf("%s%s: %w (is it an edgecache node?)", c.nodes[a.node], k.path, err)
+		}
+		return nil
+	}
 	a, err := c.do(ctx, k)
 	if err != nil {
 		return nil, err
 	}
-	s := &Service{}
 	if a.status == http.StatusNotModified {
-		s.Name, s.Freshness = name, freshnessOf(a.header)
+		s = &Service{Name: name, Freshness: freshnessOf(a.header)}
 		s.Registry, s.Index, s.Freshness.NotModified = s.Freshness.Registry, s.Freshness.Index, true
 		return s, nil
-	}
-	s, err = decodeService(a.body)
-	if err != nil {
-		return nil, fmt.Errorf("%s%s: %w (is it an edgecache node?)", c.base, k.path, err)
 	}
 	age, stale := s.Freshness.Age, s.Freshness.Stale
 	s.Freshness = freshnessOf(a.header)
@@ -152,7 +157,7 @@ func (c *Client) Batch(ctx context.Context, keys []Key, q Query) ([]BatchResult,
 			Problem *Problem        `json:"problem"`
 		} `json:"results"`
 	}
-	k := call{method: http.MethodPost, path: "/v1/lookup", header: q.header(), body: body}
+	k := call{purpose: toRead, method: http.MethodPost, path: "/v1/lookup", header: q.header(), body: body}
 	k.header.Del("If-None-Match")
 	if _, err := c.call(ctx, k, &out); err != nil {
 		return nil, err

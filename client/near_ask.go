@@ -11,13 +11,9 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-const (
-	// nodePatience is how long a node may take if others can be asked.
-	nodePatience = 2 * time.Second
-	// quietFor is how long values are not renewed after no node could be
-	// reached, and how long a stale answer is kept before it is asked for again.
-	quietFor = time.Second
-)
+// quietFor is how long values are not renewed after no node could be
+// reached, and how long a stale answer is kept before it is asked for again.
+const quietFor = time.Second
 
 // An askedFor is a node's answer for one name.
 type askedFor struct {
@@ -63,37 +59,21 @@ func (n *near) requestKind(ctx context.Context, names []string, node int, throug
 	if through {
 		body["max_age"] = "0s"
 	}
-	var errs []error
-	for i := range n.nodes {
-		at := (node + i) % len(n.nodes)
-		answers, err := n.requestFrom(ctx, n.nodes[at], body, i < len(n.nodes)-1)
-		if err == nil && len(answers) != len(names) {
-			err = fmt.Errorf("%s: %d answers for %d names", n.nodes[at].base, len(answers), len(names))
-		}
-		if err == nil {
-			n.quiet.Store(0)
-			return answers, at, nil
-		}
-		errs = append(errs, err)
-		if ctx.Err() != nil {
-			return nil, 0, errors.Join(errs...)
-		}
-	}
-	n.quiet.Store(int64(n.now() + quietFor))
-	return nil, 0, errors.Join(errs...)
-}
-
-func (n *near) requestFrom(ctx context.Context, c *Client, body any, others bool) ([]askedFor, error) {
-	if others {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, nodePatience)
-		defer cancel()
-	}
 	var out struct {
 		Results []askedFor `json:"results"`
 	}
-	_, err := c.call(ctx, call{method: http.MethodPost, path: "/v1/lookup", body: body}, &out)
-	return out.Results, err
+	a, err := n.client.call(ctx, call{purpose: toRead, node: &node, method: http.MethodPost, path: "/v1/lookup", body: body}, &out)
+	if err == nil && len(out.Results) != len(names) {
+		err = fmt.Errorf("%s: %d answers for %d names", n.client.nodes[a.node], len(out.Results), len(names))
+	}
+	if err == nil {
+		n.quiet.Store(0)
+		return out.Results, a.node, nil
+	}
+	if ctx.Err() == nil {
+		n.quiet.Store(int64(n.now() + quietFor))
+	}
+	return nil, 0, err
 }
 
 // hold returns what is to be kept of an answer. It returns an error if that says

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,7 +31,7 @@ var errNearClosed = errors.New("near cache is closed")
 // registry gave before the write is taken from any node, see writeTimes.
 type near struct {
 	nearClock
-	nodes  []*Client
+	client *Client
 	o      NearOptions
 	kind   valueKind
 	values bounded.Table[string, *held]
@@ -74,13 +73,9 @@ func newNear(addresses string, o NearOptions, kind valueKind) (*near, error) {
 		misses: lane{most: 32}, renewal: lane{most: 4}}
 	n.begin()
 	n.ctx, n.stop = context.WithCancel(context.Background())
-	for address := range strings.SplitSeq(addresses, ",") {
-		o.Client.Address = strings.TrimSpace(address)
-		c, err := New(o.Client)
-		if err != nil {
-			return nil, err
-		}
-		n.nodes = append(n.nodes, c)
+	o.Client.Address = addresses
+	if n.client, err = New(o.Client); err != nil {
+		return nil, err
 	}
 	// No entry weighs less than its share, so the number of entries is bounded
 	// together with the bytes.
@@ -124,9 +119,7 @@ func (n *near) close() {
 	n.stop()
 	n.wg.Wait()
 	n.live.Store(0)
-	for _, c := range n.nodes {
-		c.Close()
-	}
+	n.client.Close()
 }
 
 // get returns what is held of a name, its age, and whether it is stale. A hit

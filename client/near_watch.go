@@ -2,8 +2,6 @@ package client
 
 import (
 	"encoding/json"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -15,7 +13,7 @@ import (
 // the error if all nodes refuse.
 func (n *near) follow(first chan<- error) {
 	all := ""
-	w := watch{view: "names", retry: firstRetry, q: WatchQuery{Prefix: &all, Query: Query{Registry: n.o.Registry, Kind: n.o.Kind}}}
+	w := watch{c: n.client, view: "names", retry: firstRetry, q: WatchQuery{Prefix: &all, Query: Query{Registry: n.o.Registry, Kind: n.o.Kind}}}
 	w.handle = func(f frame) error {
 		n.hear(f)
 		if f.event == string(Synced) {
@@ -23,16 +21,10 @@ func (n *near) follow(first chan<- error) {
 		}
 		return nil
 	}
-	var refusals []error
-	lost := 0 // how many connections in a row did not last
-	for at := 0; ; at = (at + 1) % len(n.nodes) {
-		if w.c != n.nodes[at] {
-			w.c, w.id = n.nodes[at], ""
-			n.missed(at)
-		}
-		w.failures = lost / len(n.nodes) // another node is tried at once; if none works, the pauses grow
-		began := n.now()
-		err := w.follow(n.ctx)
+	n.missed(w.node)
+	for lost := 0; ; { // how many connections in a row did not last
+		began, node := n.now(), w.node
+		err := w.follow(n.ctx, lost/len(n.client.nodes)) // another node is tried at once; if none works, the pauses grow
 		n.live.Store(0)
 		if n.ctx.Err() != nil {
 			return
@@ -40,15 +32,12 @@ func (n *near) follow(first chan<- error) {
 		if lost++; n.now()-began > lastRetry {
 			lost = 0
 		}
-		if final(n.ctx, err) != nil {
-			refusals = append(refusals, fmt.Errorf("%s: %w", w.c.base, err))
+		if over, refusal := w.moveOn(err); over {
+			tell(first, refusal)
 		}
-		if at == len(n.nodes)-1 {
-			if len(refusals) < len(n.nodes) {
-				refusals = nil // the others may only be away
-			}
-			tell(first, errors.Join(refusals...))
-			refusals = nil
+		if w.node != node {
+			w.id = ""
+			n.missed(w.node)
 		}
 	}
 }

@@ -126,8 +126,7 @@ func (n *near) isEchoLocked(name string) bool {
 	return true
 }
 
-// sendWrite begins with the node that reports changes. It goes on to the next only
-// if nothing has changed, and the fault may be that node's own.
+// sendWrite begins with the node that reports changes.
 func (n *near) sendWrite(ctx context.Context, name string, raw []byte, o WriteOptions) (out Written, err error) {
 	n.mu.Lock()
 	node, closed := n.node, n.closed
@@ -138,36 +137,13 @@ func (n *near) sendWrite(ctx context.Context, name string, raw []byte, o WriteOp
 	case n.kind.services || n.o.Kind != "" && n.o.Kind != registry.KindValue:
 		return out, fmt.Errorf("%s: only values can be written, and this cache has services or records of another kind", name)
 	}
-	if err := checkName(name); err != nil {
-		return out, err
-	}
 	o.Registry = n.o.Registry
-	var errs []error
-	for i := range n.nodes {
-		if err := ctx.Err(); err != nil {
-			return out, errors.Join(append(errs, err)...)
-		}
-		if c := n.nodes[(node+i)%len(n.nodes)]; raw == nil {
-			out, err = c.Delete(ctx, name, o)
-		} else {
-			out, err = c.Set(ctx, name, raw, o)
-		}
-		if !anotherMayWrite(err) {
-			return out, err
-		}
-		errs = append(errs, err)
+	k := call{method: http.MethodDelete}
+	if raw != nil {
+		k = setCall(raw)
 	}
-	return out, errors.Join(errs...)
-}
-
-// anotherMayWrite reports whether a node was not reached, has not reached the
-// registry, or takes no writes, as one of an earlier release.
-func anotherMayWrite(err error) bool {
-	if err == nil || errors.Is(err, ErrWriteUnknown) {
-		return false
-	}
-	p, answered := errors.AsType[*Problem](err)
-	return !answered || p.Kind() == "write-failed" || p.Status == http.StatusMethodNotAllowed || p.Status == http.StatusNotFound
+	k.node = &node
+	return n.client.write(ctx, name, k, o)
 }
 
 // forgetLocked makes sure that nothing from before now is served of a name.

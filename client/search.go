@@ -75,7 +75,7 @@ func (c *Client) SearchSkills(ctx context.Context, query string, limit int) (Fou
 
 // search is a POST, because a task may not fit into a URL.
 func search(path, query string, limit int) call {
-	return call{method: http.MethodPost, path: path, body: struct {
+	return call{purpose: toRead, method: http.MethodPost, path: path, body: struct {
 		Query string `json:"q"`
 		Limit int    `json:"limit,omitempty"`
 	}{query, limit}}

@@ -54,6 +54,6 @@ func (c *Client) ToolsPage(ctx context.Context, q ToolsQuery) (ToolsPage, error)
 	set(v, "cursor", q.Cursor)
 	setUint(v, "limit", uint64(max(q.Limit, 0)))
 	var page ToolsPage
-	_, err := c.call(ctx, call{path: "/v1/tools", query: v}, &page)
+	_, err := c.call(ctx, call{purpose: toRead, path: "/v1/tools", query: v}, &page)
 	return page, err
 }

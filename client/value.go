@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/http/httptrace"
 	"net/url"
-	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/registry"
@@ -42,7 +40,7 @@ func (c *Client) Value(ctx context.Context, name string, q Query) (Value, error)
 	v := Query{MaxAge: q.MaxAge}.values()
 	set(v, "registry", q.Registry)
 	q.ETag = "" // an answer with status 304 has no body
-	a, err := c.do(ctx, call{path: valuePath(name), query: v, header: q.header()})
+	a, err := c.do(ctx, call{purpose: toRead, path: valuePath(name), query: v, header: q.header()})
 	if err != nil {
 		return Value{}, err
 	}
@@ -71,8 +69,12 @@ type Written struct {
 // synced node serves the old value, and never sends a write twice. See
 // [ErrWriteUnknown] and its neighbours for what an error means.
 func (c *Client) Set(ctx context.Context, name string, value []byte, o WriteOptions) (Written, error) {
-	// The request may still be sent after ctx has ended, so it gets a copy.
-	return c.write(ctx, name, call{method: http.MethodPut, raw: append([]byte{}, value...)}, o)
+	return c.write(ctx, name, setCall(value), o)
+}
+
+// setCall copies the value, because the request may still be sent after its context has ended.
+func setCall(value []byte) call {
+	return call{method: http.MethodPut, raw: append([]byte{}, value...)}
 }
 
 // Delete is like [Client.Set], and deletes the value. It is no error if there is none.
@@ -103,14 +105,16 @@ func (c *Client) write(ctx context.Context, name string, k call, o WriteOptions)
 	if len(k.raw) > mostUnasked {
 		k.header.Set("Expect", "100-continue")
 	}
-	var connected atomic.Bool
-	a, err := c.do(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}), k)
-	if err == nil && (json.Unmarshal(a.body, &out.Confirmation) != nil || out.ID == "") {
-		err = c.unconfirmed(k, a)
+	k.purpose, k.judge = toWrite, func(a answer, err error) error {
+		if err == nil && (json.Unmarshal(a.body, &out.Confirmation) != nil || out.ID == "") {
+			err = c.unconfirmed(k, a)
+		}
+		if err != nil && a.connected && !tellsOutcome(err) {
+			err = fmt.Errorf("%w: %w", ErrWriteUnknown, err)
+		}
+		return err
 	}
-	if err != nil && connected.Load() && !tellsOutcome(err) {
-		err = fmt.Errorf("%w: %w", ErrWriteUnknown, err)
-	}
+	a, err := c.do(ctx, k)
 	out.Registry, out.ETag = a.header.Get("Edgecache-Registry"), a.header.Get("ETag")
 	return out, err
 }

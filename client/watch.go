@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,7 +23,7 @@ type WatchQuery struct {
 	Services []string // at most 1000
 	Prefix   *string  // nil: no prefix; "": all names
 	Query             // Registry and the selection of instances apply, but not MaxAge and ETag
-	Resume   string   // the Event.ID after which to continue, on the same node; "": begin with a list
+	Resume   string   // the Event.ID after which to continue, which only its node can; "": begin with a list
 }
 
 // An EventKind names what an event reports.
@@ -57,44 +58,39 @@ const (
 // Watch follows services until ctx ends or the caller leaves the loop. If the
 // connection is lost, Watch connects again, and no change is missed. It resumes
 // after the last event or, if the node cannot do that, begins again with Reset
-// and a full list. If the node refuses the watch with a status 4xx other than
-// 429, another try would not help, and the watch ends with that *Problem.
+// and a full list. Another node always begins so. If all nodes refuse the watch with a
+// status 4xx other than 429, another try would not help, and the watch ends with a *Problem.
 // Otherwise the last error is the one of ctx.
 func (c *Client) Watch(ctx context.Context, q WatchQuery) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
-		w := watch{c: c, q: q, id: q.Resume, retry: firstRetry, handle: func(f frame) error {
+		w := watch{c: c, node: int(c.inUse.Load()), q: q, id: q.Resume, retry: firstRetry, handle: func(f frame) error {
 			event, err := decodeEvent(f)
 			if err == nil && event.Kind != "" && !yield(event, nil) {
 				err = errStopped
 			}
 			return err
 		}}
-		for {
-			err := w.follow(ctx)
+		for pauses := 0; ; {
+			err := w.follow(ctx, pauses)
 			if errors.Is(err, errStopped) {
 				return
 			}
-			if end := final(ctx, err); end != nil {
+			over, refusal := w.moveOn(err)
+			if end := cmp.Or(ctx.Err(), refusal); end != nil {
 				yield(Event{}, end)
 				return
 			}
-			w.failures, w.after = w.failures+1, 0
-			if p, ok := errors.AsType[*Problem](err); ok {
-				w.after = min(p.RetryAfter, lastRetry)
+			if pauses = 0; over {
+				pauses = w.rounds
 			}
 		}
 	}
 }
 
-// final returns the error that ends a watch, or nil if another try may help.
-func final(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	if p, ok := errors.AsType[*Problem](err); ok && p.Status < 500 && p.Status != http.StatusTooManyRequests {
-		return p
-	}
-	return nil
+// isRefusal reports whether another try at the same node would not help.
+func isRefusal(err error) bool {
+	p, ok := errors.AsType[*Problem](err)
+	return ok && p.Status < 500 && p.Status != http.StatusTooManyRequests
 }
 
 // errStopped says that the caller has left the loop.
@@ -102,50 +98,90 @@ var errStopped = errors.New("watch stopped by its consumer")
 
 // A watch follows a stream of events over all its connections.
 type watch struct {
-	c        *Client
-	q        WatchQuery
-	view     string // what the events have; "": services
-	id       string
-	handle   func(frame) error // handles an event; after an error, the watch gets the event again
-	retry    time.Duration     // the first pause, as the server wants it
-	failures int               // connections lost since the last event
-	after    time.Duration     // the shortest pause that a refusal asked for
+	c      *Client
+	q      WatchQuery
+	view   string // what the events have; "": services
+	id     string
+	handle func(frame) error // handles an event; after an error, the watch gets the event again
+	retry  time.Duration     // the first pause, as the server wants it
+	after  time.Duration     // the shortest pause that a refusal asked for
+	lost   bool              // no event has come since a connection was lost
+
+	node     int     // the position of the node that is followed
+	tried    int     // how many nodes have failed in this round
+	refusals []error // of those
+	rounds   int     // how often all nodes have failed since the last event
 }
 
-// follow waits if the last connection was lost. Then it connects, and passes on
+// moveOn turns to the next node after an error. It reports whether each node has now
+// had its turn, and returns an error if all have refused.
+func (w *watch) moveOn(err error) (over bool, refusal error) {
+	nodes := w.c.nodes
+	if w.tried == 0 {
+		w.refusals, w.after = nil, 0
+	}
+	if p, ok := errors.AsType[*Problem](err); ok {
+		w.after = max(w.after, min(p.RetryAfter, lastRetry))
+	}
+	if isRefusal(err) {
+		w.refusals = append(w.refusals, fmt.Errorf("%s: %w", nodes[w.node], err))
+	}
+	w.node, w.tried = (w.node+1)%len(nodes), (w.tried+1)%len(nodes)
+	if w.tried > 0 {
+		return false, nil
+	}
+	switch w.rounds++; {
+	case len(w.refusals) < len(nodes): // the others may only be away
+		return true, nil
+	case len(nodes) == 1:
+		return true, err
+	}
+	return true, errors.Join(w.refusals...)
+}
+
+// follow waits as after so many failures. Then it connects, and passes on
 // events until the connection ends.
-func (w *watch) follow(whole context.Context) error {
-	if w.failures > 0 {
-		if err := retry.Sleep(whole, w.backoff()); err != nil {
+func (w *watch) follow(whole context.Context, failures int) error {
+	if failures > 0 {
+		if err := retry.Sleep(whole, w.backoff(failures)); err != nil {
 			return err
 		}
 	}
 	ctx, cancel := context.WithCancelCause(whole)
 	defer cancel(nil)
-	silence := time.AfterFunc(w.c.silence, func() { cancel(errors.New("silent for too long")) })
+	began, limit := time.Now(), w.c.silence
+	if w.rounds == 0 && w.tried < len(w.c.nodes)-1 { // later rounds wait, in case all nodes are slow
+		limit = min(limit, patience(ctx, 0))
+	}
+	silence := time.AfterFunc(limit, func() { cancel(errors.New("silent for too long")) })
 	defer silence.Stop()
 	resp, err := w.connect(ctx)
 	if err == nil {
 		defer resp.Body.Close()
+		silence.Reset(w.c.silence)
 		err = w.read(newFrameReader(&noisyReader{resp.Body, func() { silence.Reset(w.c.silence) }}))
+		if !w.lost && time.Since(began) > lastRetry {
+			w.tried = 0 // what the other nodes said is long ago
+		}
 	}
-	if errors.Is(err, errStopped) || final(whole, err) != nil {
+	if errors.Is(err, errStopped) || whole.Err() != nil || isRefusal(err) {
 		return err
 	}
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
 	}
-	if w.failures == 0 { // otherwise the log has said so already
-		w.c.log.Warn("watch lost", "node", w.c.base, "err", err)
+	if !w.lost { // otherwise the log has said so already
+		w.c.log.Warn("watch lost", "node", w.c.nodes[w.node], "err", err)
 	}
+	w.lost = true
 	return err
 }
 
 // backoff returns the next pause. The pause doubles with each failure. Half of
 // it is random, so that the clients of a restarting node do not all come back
 // at once.
-func (w *watch) backoff() time.Duration {
-	d := retry.Backoff{Min: w.retry, Max: lastRetry}.After(w.failures)
+func (w *watch) backoff(failures int) time.Duration {
+	d := retry.Backoff{Min: w.retry, Max: lastRetry}.After(failures)
 	return max(d/2, w.after) + rand.N(d/2+1)
 }
 
@@ -167,7 +203,7 @@ func (w *watch) connect(ctx context.Context) (*http.Response, error) {
 	if w.id != "" {
 		header.Set("Last-Event-ID", w.id)
 	}
-	req, err := w.c.request(ctx, call{path: "/v1/watch", query: v, header: header})
+	req, err := w.c.request(ctx, w.node, call{path: "/v1/watch", query: v, header: header})
 	if err != nil {
 		return nil, err
 	}
@@ -183,7 +219,7 @@ func (w *watch) connect(ctx context.Context) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, problemOf(answer{resp.StatusCode, resp.Header, body})
+	return nil, problemOf(answer{status: resp.StatusCode, header: resp.Header, body: body})
 }
 
 // read passes on events until the stream ends.
@@ -206,10 +242,10 @@ func (w *watch) read(frames *frameReader) error {
 		if err := w.handle(f); err != nil {
 			return err
 		}
-		if w.id = f.id; w.failures > 0 {
-			w.c.log.Info("watch back", "node", w.c.base)
-			w.failures = 0
+		if w.lost {
+			w.c.log.Info("watch back", "node", w.c.nodes[w.node])
 		}
+		w.id, w.lost, w.rounds = f.id, false, 0
 	}
 }
 

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"encoding/json"
+	"fmt"
+	"strings"
 
 	"github.com/edgecache/edgecache/client"
 	"github.com/edgecache/edgecache/internal/netio/localtoken"
@@ -9,6 +11,9 @@ import (
 
 // Connect returns a client for the node that the flags name.
 func (g *Globals) Connect() (*client.Client, error) {
+	if strings.Contains(g.Address, ",") { // a reload, for example, would reach only one of them
+		return nil, fmt.Errorf("address %q: one node expected", g.Address)
+	}
 	return client.New(g.ClientOptions())
 }
 
