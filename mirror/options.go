@@ -248,7 +248,7 @@ func (o *Options) configured(header string) (string, bool) {
 func (o Options) Validate() error {
 	rules := o.Rules // with the numbers that they have in the file
 	o = o.WithDefaults()
-	_, tlsErr := o.TLS.Config(outbound.CAReplace)
+	_, tlsErr := o.TLS.Load(outbound.CAReplace, nil)
 	errs := []error{o.checkAddresses(), o.checkHosts(), o.checkListener(), o.checkServerNames(), o.checkDomains(), tlsErr, o.checkCredentials(), o.checkCookies(), o.checkRules(rules)}
 	errs = append(errs, o.Outbound().Mistakes(slices.Concat(outbound.HopByHop(), setByMirror)...)...)
 	for _, name := range o.Vary {

@@ -64,7 +64,7 @@ func (n *Node) nacosPlaces(c *config.Config, opened sources) (*httpnacos.Places,
 	for _, s := range servers {
 		addresses = append(addresses, httpnacos.Address(s))
 	}
-	secure, err := o.TLS.Config()
+	secure, err := o.TLS.Load(nil) // the registry logs what becomes of the same files
 	p.Proxy, p.Proxied = httpnacos.NewUpstream(addresses, secure, n.shared(opened, r.Name)), r.Name
 	p.Proxy.Sharing, p.Proxy.KeepFor = sharingSecrets(c), *cmp.Or(r.StaleIfError, &c.Cache.StaleIfError)
 	for _, other := range c.Registries {

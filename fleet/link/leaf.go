@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"crypto/rand"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -65,6 +67,9 @@ type Leaf struct {
 	waitsFor []hop    // the chain of a parent that has never reached a cluster either
 	since    time.Time
 	problem  string // why there is no connection
+
+	trustedFile string                           // parent.ca, at the last dial
+	trusted     *certs.Renewable[*x509.CertPool] // its content
 }
 
 // A memory is what a leaf keeps on disk.

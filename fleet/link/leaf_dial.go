@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/edgecache/edgecache/internal/model/releases"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 // greetingTrips is how many round trips it takes until a leaf has the welcome: for TCP, TLS and the hello.
@@ -58,17 +60,30 @@ func (o *offer) close() {
 	o.socket.Close()
 }
 
-// tlsConfig reads the authorities for one handshake.
-func (o ParentOptions) tlsConfig(t target) (*tls.Config, error) {
-	pool, err := o.authorities()
+// tlsConfig returns the settings for one handshake.
+func (l *Leaf) tlsConfig(o ParentOptions, t target) (*tls.Config, error) {
+	authorities, err := l.authorities(o)
 	if err != nil {
 		return nil, fmt.Errorf("parent.%w", err)
 	}
 	local := t.isLocal() && o.CA == "" && o.ServerName == ""
-	return &tls.Config{
-		MinVersion: tls.VersionTLS13, NextProtos: []string{Protocol}, RootCAs: pool,
-		ServerName: cmp.Or(o.ServerName, t.host()), InsecureSkipVerify: o.Insecure || local,
-	}, nil
+	config := certs.Client{Authorities: authorities, ServerName: cmp.Or(o.ServerName, t.host()), Insecure: o.Insecure || local}.Config()
+	config.MinVersion, config.NextProtos = tls.VersionTLS13, []string{Protocol}
+	return config, nil
+}
+
+// authorities follows the file that the options name, which a reload may change.
+func (l *Leaf) authorities(o ParentOptions) (*certs.Renewable[*x509.CertPool], error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.trustedFile != o.CA {
+		trusted, err := o.authorities(l.setup.Logger)
+		if err != nil {
+			return nil, err
+		}
+		l.trusted, l.trustedFile = trusted, o.CA
+	}
+	return l.trusted, nil
 }
 
 // dial greets the parent at one address.
@@ -77,7 +92,7 @@ func (l *Leaf) dial(ctx context.Context, options ParentOptions, t target, scouts
 	if o.token, err = options.token(); err != nil {
 		return nil, fmt.Errorf("parent.%w", err)
 	}
-	config, err := options.tlsConfig(t)
+	config, err := l.tlsConfig(options, t)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/netip"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/base/textfile"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -77,7 +79,7 @@ func (o ParentOptions) Validate() error {
 	if _, err := o.token(); err != nil {
 		errs = append(errs, err)
 	}
-	if _, err := o.authorities(); err != nil {
+	if _, err := o.authorities(nil); err != nil {
 		errs = append(errs, err)
 	}
 	if _, _, err := o.proxy(); err != nil {
@@ -160,12 +162,11 @@ func (o ParentOptions) proxy() (proxy outbound.Proxy, optional bool, err error) 
 	return proxy, false, nil
 }
 
-// authorities reads the file of ca. nil stands for those of the system.
-func (o ParentOptions) authorities() (pool *x509.CertPool, err error) {
-	if o.CA != "" {
-		if pool, err = textfile.ReadAuthorities(o.CA); err != nil {
-			return nil, fmt.Errorf("ca: %w", err)
-		}
+// authorities follows the file of ca. nil stands for those of the system.
+func (o ParentOptions) authorities(logger *slog.Logger) (*certs.Renewable[*x509.CertPool], error) {
+	authorities, err := certs.FollowAuthorities(o.CA, logger)
+	if err != nil {
+		return nil, fmt.Errorf("ca: %w", err)
 	}
-	return pool, nil
+	return authorities, nil
 }

@@ -61,12 +61,12 @@ type Upstream struct {
 
 // Open prepares the connections. Close closes those that are idle.
 func (u *Upstream) Open() error {
-	cfg, err := u.TLS.Config()
+	secure, err := u.TLS.Load(nil) // the registry logs what becomes of the same files
 	if err != nil {
 		return err
 	}
-	u.conns = outbound.NewPool(fetch.Plain(maxConns))
-	u.conns.TLSClientConfig, u.conns.DisableCompression = cfg, true
+	u.conns = outbound.NewPool(fetch.Plain(maxConns), secure)
+	u.conns.DisableCompression = true
 	u.Shared.Servers = cmp.Or(u.Shared.Servers, outbound.NewServers(len(u.Address)))
 	u.most = maxWaitingHTTP
 	for _, address := range u.Address {

@@ -23,6 +23,7 @@ import (
 	"github.com/edgecache/edgecache/http/face/facetest"
 	"github.com/edgecache/edgecache/http/nacos"
 	"github.com/edgecache/edgecache/http/nacos/kept"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
@@ -164,7 +165,7 @@ func upstream(s *nacostest.Server) *nacos.Upstream {
 
 func upstreamSharing(s *nacostest.Server, shared outbound.Shared) *nacos.Upstream {
 	both := nacos.Options{Listen: strings.TrimPrefix(s.Address(), "http://")}.Addresses()
-	u := nacos.NewUpstream([]nacos.Address{{URL: s.Address() + "/nacos", GRPC: both[1]}}, nil, shared).Within(testkit.Patience)
+	u := nacos.NewUpstream([]nacos.Address{{URL: s.Address() + "/nacos", GRPC: both[1]}}, certs.Client{}, shared).Within(testkit.Patience)
 	u.Registries, u.KeepFor = []string{"r", "nacos"}, time.Hour
 	return u
 }
@@ -181,7 +182,7 @@ func (n *node) passTo(servers ...http.HandlerFunc) (all []nacos.Address) {
 }
 
 func (n *node) passWithin(timeout time.Duration, to []nacos.Address) {
-	u := nacos.NewUpstream(to, nil, outbound.Shared{}).Within(timeout)
+	u := nacos.NewUpstream(to, certs.Client{}, outbound.Shared{}).Within(timeout)
 	u.Registries, u.KeepFor = []string{"r"}, time.Hour
 	n.Move(&nacos.Places{Registries: n.places, Proxy: u, Proxied: "r"})
 }

@@ -133,7 +133,7 @@ func (cl *client) openAny(u *Upstream, patient bool) (l *link, err error) {
 func (cl *client) openLink(ctx context.Context, u *Upstream, to Address) (*link, error) {
 	secure := insecure.NewCredentials()
 	if to.TLS {
-		secure = credentials.NewTLS(u.TLS)
+		secure = credentials.NewTLS(u.TLS.Config())
 	}
 	channel, err := grpc.NewClient("passthrough:///"+to.GRPC, grpc.WithTransportCredentials(secure),
 		grpc.WithDefaultCallOptions(grpc.ForceCodec(rpc.Codec{}), grpc.MaxCallRecvMsgSize(mostMessage)))

@@ -3,7 +3,6 @@ package nacos
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"io"
 	"net/http"
 	"net/url"
@@ -13,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -32,7 +32,7 @@ const (
 // credentials, so the node cannot lend its own to a client.
 type Upstream struct {
 	Servers []Address
-	TLS     *tls.Config
+	TLS     certs.Client
 	// Registries are those that read from this Nacos. Sharing are those of them with share_secrets.
 	Registries, Sharing []string
 	// KeepFor is the greatest age of a kept configuration.
@@ -53,10 +53,10 @@ type Address struct {
 }
 
 // NewUpstream returns a Nacos with at least one server.
-func NewUpstream(servers []Address, secure *tls.Config, shared outbound.Shared) *Upstream {
+func NewUpstream(servers []Address, secure certs.Client, shared outbound.Shared) *Upstream {
 	shared.Servers = cmp.Or(shared.Servers, outbound.NewServers(len(servers)))
 	return &Upstream{Servers: servers, TLS: secure, timeout: clientTimeout, shared: shared,
-		web: outbound.NewPool(outbound.Transport(outbound.TransportOptions{TLS: secure}))}
+		web: outbound.NewPool(outbound.Transport(outbound.TransportOptions{}), secure)}
 }
 
 // closeIdle may be called on nil.

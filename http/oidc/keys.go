@@ -47,7 +47,7 @@ type keys struct {
 }
 
 func newKeys(o Options) (*keys, error) {
-	client, err := newClient(o.CAFile)
+	client, err := newClient(o.CAFile, o.Logger)
 	if err != nil {
 		return nil, err
 	}

@@ -2,18 +2,18 @@ package oidc
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"strings"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
 
-	"github.com/edgecache/edgecache/internal/base/textfile"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -24,17 +24,13 @@ const (
 )
 
 // newClient returns a client that asks only over HTTPS, or on this machine.
-func newClient(caFile string) (*http.Client, error) {
-	var o outbound.TransportOptions
-	if caFile != "" {
-		authorities, err := textfile.ReadAuthorities(caFile)
-		if err != nil {
-			return nil, fmt.Errorf("ca_file: %w", err)
-		}
-		o.TLS = &tls.Config{RootCAs: authorities, MinVersion: tls.VersionTLS12}
+func newClient(caFile string, logger *slog.Logger) (*http.Client, error) {
+	authorities, err := certs.FollowAuthorities(caFile, logger)
+	if err != nil {
+		return nil, fmt.Errorf("ca_file: %w", err)
 	}
 	return &http.Client{
-		Transport: outbound.NewPool(outbound.Transport(o)), Timeout: fetchTimeout,
+		Transport: outbound.NewPool(outbound.Transport(outbound.TransportOptions{}), certs.Client{Authorities: authorities}), Timeout: fetchTimeout,
 		CheckRedirect: func(r *http.Request, via []*http.Request) error {
 			if len(via) >= 5 {
 				return errors.New("more than 5 redirects")

@@ -143,7 +143,8 @@ func (o *Options) measure(ctx context.Context, callers []*caller, drivers []driv
 	defer cancel()
 	var probes *probes
 	if o.Probes > 0 {
-		transport := outbound.Transport(outbound.TransportOptions{TLS: o.TLS})
+		transport := outbound.Transport(outbound.TransportOptions{})
+		transport.TLSClientConfig = o.TLS.Clone()
 		transport.Proxy = nil // the load takes no proxy either
 		probes = openProbes(ctx, o, transport)
 		defer probes.close()

@@ -35,14 +35,14 @@ type secondHosts struct {
 
 func newSecondHosts(o *mirror.Options, timeout *headTimeout) (secondHosts, error) {
 	// The authority of a private origin seldom signs for its storage host too.
-	config, err := outbound.TLS{CA: o.TLS.CA, CAMode: o.TLS.CAMode}.Config(outbound.CAAdd)
+	secure, err := outbound.TLS{CA: o.TLS.CA, CAMode: o.TLS.CAMode}.Load(outbound.CAAdd, o.Logger)
 	pool := func(admit func(host, address string) error) *timedPool {
 		return timeout.pool(func(timeout time.Duration) idleCloser {
 			return outbound.NewRelayPool(func() *http.Transport {
-				t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: admit})
+				t := outbound.Transport(outbound.TransportOptions{Admit: admit})
 				t.DisableCompression, t.ResponseHeaderTimeout = true, timeout
 				return t
-			})
+			}, secure)
 		})
 	}
 	named, unnamed := pool(nil), &unnamedHosts{log: o.Logger.With("registry", o.Name), warning: rate.Sometimes{Interval: logRefusalAgain}}

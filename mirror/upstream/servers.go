@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/tls"
 	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	authentication "github.com/edgecache/edgecache/internal/netio/outbound/login"
 	"github.com/edgecache/edgecache/mirror"
@@ -30,7 +30,7 @@ type servers struct {
 }
 
 // openServers returns the transport to the origin, for useServers.
-func (s *Source) openServers(bases []*url.URL, config *tls.Config, transport http.RoundTripper) *servers {
+func (s *Source) openServers(bases []*url.URL, secure certs.Client, transport http.RoundTripper) *servers {
 	o := &s.options
 	origin := &servers{list: outbound.NewServers(len(bases)), bases: bases, auth: s.auth}
 	if o.Service != nil || o.Balance && len(bases) > 1 {
@@ -40,10 +40,10 @@ func (s *Source) openServers(bases []*url.URL, config *tls.Config, transport htt
 		if transport != nil {
 			return transport
 		}
-		return s.timeout.pool(func(timeout time.Duration) idleCloser { return s.connect(base, config, timeout) })
+		return s.timeout.pool(func(timeout time.Duration) idleCloser { return s.connect(base, secure, timeout) })
 	}
 	if o.Service != nil {
-		config.ServerName = cmp.Or(config.ServerName, s.base.Hostname())
+		secure.ServerName = cmp.Or(secure.ServerName, s.base.Hostname())
 		origin.service = &service{Service: o.Service, directory: o.Directory, mark: "edgecache; id=" + rand.Text(),
 			timeout: o.Timeout, log: o.Logger.With("registry", o.Name), list: origin.list, open: open}
 		return origin

@@ -2,7 +2,6 @@ package upstream
 
 import (
 	"cmp"
-	"crypto/tls"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -10,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/mirror"
 )
@@ -27,20 +27,20 @@ type connections struct {
 	writes  *outbound.Pool
 }
 
-func (s *Source) connect(base *url.URL, config *tls.Config, timeout time.Duration) *connections {
+func (s *Source) connect(base *url.URL, secure certs.Client, timeout time.Duration) *connections {
 	c, admit, proxy := &connections{base: base}, s.hosts.unnamed.watchOrigin([]*url.URL{base}), http.ProxyFromEnvironment
 	if s.options.Service != nil { // a proxy would connect to the name in Host
 		c.service, c.mark, admit, proxy = s.base.Host, s.reads.service.mark, unlessLinkLocal(admit), nil
 	}
 	open := func() *http.Transport {
-		t := outbound.Transport(outbound.TransportOptions{TLS: config, Admit: admit, Pause: timeout})
+		t := outbound.Transport(outbound.TransportOptions{Admit: admit, Pause: timeout})
 		t.Proxy = proxy
 		t.DisableCompression = true // bodies are stored as they came
 		t.ResponseHeaderTimeout = timeout
 		return t
 	}
-	c.reads = outbound.NewInline(outbound.NewRelayPool(open), base)
-	c.writes = outbound.NewRelayPool(open)
+	c.reads = outbound.NewInline(outbound.NewRelayPool(open, secure), base)
+	c.writes = outbound.NewRelayPool(open, secure)
 	c.writes.IdleConnTimeout = writesIdle
 	return c
 }

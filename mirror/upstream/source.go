@@ -60,7 +60,7 @@ func NewWithTransport(o mirror.Options, transport http.RoundTripper) (*Source, e
 		base, _ := url.Parse(address) // it is valid
 		bases = append(bases, base)
 	}
-	config, tlsErr := o.TLS.Config(outbound.CAReplace)
+	secure, tlsErr := o.TLS.Load(outbound.CAReplace, o.Logger)
 	token, tokenErr := outbound.Token("token", o.Token, o.TokenFile).Renewed(o.Logger)
 	timeout := new(headTimeout)
 	timeout.set(o.Timeout)
@@ -74,7 +74,7 @@ func NewWithTransport(o mirror.Options, transport http.RoundTripper) (*Source, e
 	for _, name := range slices.Sorted(maps.Keys(o.Headers)) {
 		s.configured = append(s.configured, headers.NewField(name, o.Headers[name]))
 	}
-	s.useServers(*s.openServers(bases, config, transport))
+	s.useServers(*s.openServers(bases, secure, transport))
 	s.identify()
 	s.logins = new(atomic.Pointer[mirror.Logins])
 	s.logins.Store(&mirror.Logins{})

@@ -13,12 +13,15 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
 	"github.com/caddyserver/certmagic"
 	protocol "github.com/mholt/acmez/v3/acme"
 	"go.uber.org/zap"
+
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 // An issuer is a certificate authority.
@@ -44,39 +47,55 @@ func (f *failure) Error() string { return f.What }
 type authority struct {
 	cache   *certmagic.Cache // stays empty, but certmagic demands one
 	storage *storage
-	client  *certmagic.ACMEIssuer
+	config  *certmagic.Config
+	options Options
+	roots   *certs.Renewable[*x509.CertPool]
+
+	mu   sync.Mutex            // protects last
+	last *certmagic.ACMEIssuer // nil: there was none yet
 }
 
 // openAuthority makes no request. The account is kept below dir.
-func openAuthority(o Options, roots *x509.CertPool, dir string) *authority {
-	var config *certmagic.Config
-	a, silent := &authority{storage: &storage{Storage: &certmagic.FileStorage{Path: dir}}}, zap.NewNop()
+func openAuthority(o Options, roots *certs.Renewable[*x509.CertPool], dir string) *authority {
+	a, silent := &authority{storage: &storage{Storage: &certmagic.FileStorage{Path: dir}}, options: o, roots: roots}, zap.NewNop()
 	a.cache = certmagic.NewCache(certmagic.CacheOptions{
-		Logger: silent, GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return config, nil },
+		Logger: silent, GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return a.config, nil },
 	})
-	config = certmagic.New(a.cache, certmagic.Config{Storage: a.storage, Issuers: []certmagic.Issuer{}, Logger: silent})
-	a.client = certmagic.NewACMEIssuer(config, certmagic.ACMEIssuer{
-		CA: o.Directory, Email: o.Email, Agreed: true, TrustedRoots: roots, DisableTLSALPNChallenge: true, Logger: silent,
-	})
-	a.client.TestCA = "" // no order may go to another authority, and one to a test authority would replace nothing
+	a.config = certmagic.New(a.cache, certmagic.Config{Storage: a.storage, Issuers: []certmagic.Issuer{}, Logger: silent})
 	return a
+}
+
+// client returns a client that trusts the present authorities.
+func (a *authority) client() *certmagic.ACMEIssuer {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	roots, _ := a.roots.Get(0)
+	if a.last != nil && a.last.TrustedRoots == roots {
+		return a.last
+	}
+	a.last = certmagic.NewACMEIssuer(a.config, certmagic.ACMEIssuer{
+		CA: a.options.Directory, Email: a.options.Email, Agreed: true, TrustedRoots: roots, DisableTLSALPNChallenge: true, Logger: a.config.Logger,
+	})
+	a.last.TestCA = "" // no order may go to another authority, and one to a test authority would replace nothing
+	return a.last
 }
 
 func (a *authority) close() { a.cache.Stop() }
 
 func (a *authority) issue(ctx context.Context, d Domain, request *x509.CertificateRequest, replaced *x509.Certificate, present func(challenge)) ([]byte, error) {
+	client := a.client()
 	// certmagic would open a port of its own for the challenge, unless it finds that one taken.
 	host, port, _ := net.SplitHostPort(d.Listen) // a listener has this address
-	a.client.ListenHost = host
-	a.client.AltHTTPPort, _ = strconv.Atoi(port)
+	client.ListenHost = host
+	client.AltHTTPPort, _ = strconv.Atoi(port)
 	challenged := false
 	a.storage.present = func(c challenge) { challenged = true; present(c) }
-	if err := a.client.PreCheck(ctx, request.DNSNames, false); err != nil {
+	if err := client.PreCheck(ctx, request.DNSNames, false); err != nil {
 		return nil, explain(err, d.Name, false)
 	}
-	issued, err := a.client.Issue(replacing{ctx, replaced}, request)
+	issued, err := client.Issue(replacing{ctx, replaced}, request)
 	if replaced != nil && !challenged && mayRefuseReplacement(err) {
-		issued, err = a.client.Issue(ctx, request)
+		issued, err = client.Issue(ctx, request)
 	}
 	if err != nil {
 		return nil, explain(err, d.Name, challenged)
@@ -132,7 +151,7 @@ func quoted(text string) string {
 }
 
 func (a *authority) wantsRenewal(ctx context.Context, leaf *x509.Certificate) bool {
-	info, err := a.client.GetRenewalInfo(ctx, certmagic.Certificate{Certificate: tls.Certificate{Leaf: leaf}})
+	info, err := a.client().GetRenewalInfo(ctx, certmagic.Certificate{Certificate: tls.Certificate{Leaf: leaf}})
 	return err == nil && time.Now().After(info.SelectedTime) // not all authorities say, and the certificate's end counts anyway
 }
 

@@ -21,7 +21,7 @@ func TestARenewalNamesWhatItReplacesUnlessTheAuthorityRefusesThat(t *testing.T) 
 	d := Domain{shop, port.Listener.Addr().String()}
 	ca := acmetest.Start(t, d.Listen, 90*day, shop)
 	o := Options{Directory: ca.Directory, CA: ca.CA}
-	roots, err := o.roots()
+	roots, err := o.roots(nil)
 	if err != nil {
 		t.Fatal(err)
 	}

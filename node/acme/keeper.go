@@ -49,7 +49,7 @@ type Keeper struct {
 
 // New returns a keeper without domains. The caller must close it.
 func New(s Setup) (*Keeper, error) {
-	roots, err := s.roots()
+	roots, err := s.roots(s.Logger)
 	if err != nil {
 		return nil, fmt.Errorf("acme.%w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/url"
 	"regexp"
@@ -13,7 +14,7 @@ import (
 
 	"github.com/caddyserver/certmagic"
 
-	"github.com/edgecache/edgecache/internal/base/textfile"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 // Options are the section `acme` of the configuration.
@@ -30,7 +31,7 @@ var plainEmail = regexp.MustCompile(`^[^\s@,:<>/]+@[^\s@,:<>/]+$`)
 
 // Validate returns all mistakes at once. Each begins with its key.
 func (o Options) Validate() error {
-	_, err := o.roots()
+	_, err := o.roots(nil)
 	errs := []error{err}
 	if u, err := url.Parse(o.Directory); err != nil || u.Scheme != "https" || u.Hostname() == "" || u.User != nil {
 		errs = append(errs, fmt.Errorf("directory: a URL with https:// and without a user expected, like %s", certmagic.LetsEncryptStagingCA))
@@ -42,14 +43,12 @@ func (o Options) Validate() error {
 }
 
 // roots returns nil for those of the system.
-func (o Options) roots() (pool *x509.CertPool, err error) {
-	if o.CA == "" {
-		return nil, nil //nolint:nilnil // see above
-	}
-	if pool, err = textfile.ReadAuthorities(o.CA); err != nil {
+func (o Options) roots(logger *slog.Logger) (*certs.Renewable[*x509.CertPool], error) {
+	roots, err := certs.FollowAuthorities(o.CA, logger)
+	if err != nil {
 		return nil, fmt.Errorf("ca: %w", err)
 	}
-	return pool, nil
+	return roots, nil
 }
 
 // reservedZones are not on the Internet, or are there only for examples (RFC 2606, 6761, 6762 and 8375).

@@ -106,7 +106,7 @@ func (a *Adapter) build(m *guest.Module) (*generation, error) {
 	if a.lineage == nil { // it replaces no other
 		a.lineage = &lineage{}
 	}
-	out, err := newSender(&m.Manifest, &a.options, &a.stats)
+	out, err := newSender(&m.Manifest, &a.options, &a.stats, a.logger)
 	if err != nil {
 		return nil, err
 	}
@@ -194,8 +194,9 @@ func (a *Adapter) with(ctx context.Context, use func(*instance) error) error {
 		}
 		err = g.sign(i, use(i))
 		spoiled := i.spoiled(err)
-		repeat := spoiled && i.reused && !repeated
-		g.pool.Release(i.Instance, survives(err) && !spoiled && !i.abandoned)
+		repeat := spoiled && !repeated && (i.reused || i.hasOldRoots(0))
+		unfit := spoiled || i.abandoned || i.hasOldRoots(time.Second)
+		g.pool.Release(i.Instance, survives(err) && !unfit)
 		if _, failed := errors.AsType[*guest.Failure](err); failed && ctx.Err() == nil && attempts.Repeat(i.Instance, err) {
 			continue
 		}

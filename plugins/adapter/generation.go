@@ -2,6 +2,7 @@ package adapter
 
 import (
 	"context"
+	"crypto/x509"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -43,6 +44,8 @@ type generation struct {
 	end    context.CancelFunc
 	pool   *calls.Pool
 	polled sync.WaitGroup // watches that use this generation
+
+	authorities *x509.CertPool // at its start; a guest that does TLS itself may still trust them
 }
 
 // exports are the calls of an instance, each nil if the module does not offer it.
@@ -57,14 +60,15 @@ type instance struct {
 	pages           *pages
 	gen             *generation
 	out             *sender
-	kept            *keep   // nil: the module may keep no values
-	call            *call   // the call under way; nil: none
-	tape            *tape   // of the call under way, or of the last one
-	answers         answers // of the last call
-	requests        int     // those of the last lookup
-	shared          int     // how many of them got the response of another call
-	spent           int64   // the fuel that the last call used
-	answer          []byte  // the record that the last lookup set
+	kept            *keep          // nil: the module may keep no values
+	call            *call          // the call under way; nil: none
+	tape            *tape          // of the call under way, or of the last one
+	answers         answers        // of the last call
+	requests        int            // those of the last lookup
+	shared          int            // how many of them got the response of another call
+	spent           int64          // the fuel that the last call used
+	rootsRead       *atomic.Uint64 // which renewal of the authorities the run has read; 0: none
+	answer          []byte         // the record that the last lookup set
 	address         *lastAddress
 	worked          time.Time // when its last call began
 	touched, reused bool      // it has used a socket; one of an earlier call
@@ -77,6 +81,7 @@ func newGeneration(o *Options, m *guest.Module, out *sender, k *keep, logger *sl
 		return nil, err
 	}
 	g = &generation{options: o, out: out, kept: k, whole: shared.NewSnapshot[state](noState), answerRate: rate.NewLimiter(2, 20)}
+	g.authorities, _ = out.tls.Authorities.Get(0)
 	g.poller.gen, g.pages.parsers = g, make(chan struct{}, mostParsers)
 	run := guest.ProgramOptions{Name: o.Name, Config: o.Config, Interpreted: o.interpreted, Calls: hostCalls, Logger: logger, Stats: s, Secrets: out.known}
 	if g.Program, err = guest.NewProgram(m, run); err != nil {
@@ -99,12 +104,14 @@ func shares(p *guest.Program) bool {
 
 // runs reports whether the generation was made from these files.
 func (g *generation) runs(f *files) bool {
-	return g.Module.Same(f.module) && g.out.tls.RootCAs.Equal(f.tls.RootCAs)
+	return g.Module.Same(f.module) && g.authorities.Equal(f.authorities)
 }
 
 func (g *generation) start(run *calls.Instance) error {
 	i := &instance{Instance: run, gen: g, shares: shares(g.Program), out: g.out, kept: g.kept, pages: &g.pages, address: &lastAddress{}}
-	i.Base, i.Random, i.Roots = i, g.out.chance.source(), g.out.roots
+	if i.Base, i.Random, i.rootsRead = i, g.out.chance.source(), new(atomic.Uint64); g.out.roots != nil {
+		i.Roots = i.readRoots
+	}
 	i.Descriptors.Tap = func(d *descriptor.Descriptor, wrote bool, b []byte, end error) {
 		calls.Owner(&run.Instance).(*instance).tap(d, wrote, b, end)
 	}
@@ -129,6 +136,22 @@ func (g *generation) start(run *calls.Instance) error {
 	}
 	i.lookup, i.list, i.poll, i.watch = optional(guest.ExportLookup), optional(guest.ExportList), optional(guest.ExportPoll), optional(guest.ExportWatch)
 	return nil
+}
+
+func (i *instance) readRoots() []byte {
+	text, renewals := i.out.roots.Get(0)
+	i.rootsRead.Store(renewals)
+	return text()
+}
+
+// hasOldRoots reports whether the guest has read authorities that were renewed since. Libraries read them only once.
+func (i *instance) hasOldRoots(maxAge time.Duration) bool {
+	read := i.rootsRead.Load()
+	if read == 0 {
+		return false
+	}
+	_, renewals := i.out.roots.Get(maxAge)
+	return renewals != read
 }
 
 // use begins a use of a run.

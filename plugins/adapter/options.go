@@ -1,7 +1,6 @@
 package adapter
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/allowlist"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
@@ -53,7 +53,9 @@ type Options struct {
 // the key.
 type TLS outbound.TLS
 
-func (t TLS) load() (*tls.Config, error) { return outbound.TLS(t).Config(outbound.CAReplace) }
+func (t TLS) load(logger *slog.Logger) (certs.Client, error) {
+	return outbound.TLS(t).Load(outbound.CAReplace, logger)
+}
 
 // A Secret is a file whose text the host puts into headers of requests to some
 // origins, or gives to the module.
@@ -99,7 +101,7 @@ func (o *Options) Validate() error {
 		}
 	}
 	errs = append(errs, o.checkAuth())
-	if _, err := o.TLS.load(); err != nil {
+	if _, err := o.TLS.load(nil); err != nil {
 		errs = append(errs, err)
 	}
 	if _, err := outbound.ParseProxy(o.Proxy); err != nil {

@@ -73,7 +73,7 @@ func TestNamesThatRebind(t *testing.T) {
 		return []netip.Addr{netip.MustParseAddr("127.0.0.1")}
 	})
 	ask := func(allow ...string) error {
-		out, err := newSender(&guest.Manifest{HTTP: []string{allowlist.Any}}, &Options{Allow: allow}, &guest.Stats{})
+		out, err := newSender(&guest.Manifest{HTTP: []string{allowlist.Any}}, &Options{Allow: allow}, &guest.Stats{}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

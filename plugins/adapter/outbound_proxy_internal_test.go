@@ -38,7 +38,7 @@ func TestAProxyGetsOnlyAddressesThatAreGranted(t *testing.T) {
 	})
 	withLogin := strings.Replace(proxy.URL, "//", "//me:hush%401@", 1)
 	ask := func(allow, proxy string) (string, error) {
-		out, err := newSender(&guest.Manifest{HTTP: []string{allowlist.Any}}, &Options{Allow: []string{allow}, Proxy: proxy}, &guest.Stats{})
+		out, err := newSender(&guest.Manifest{HTTP: []string{allowlist.Any}}, &Options{Allow: []string{allow}, Proxy: proxy}, &guest.Stats{}, nil)
 		if err != nil {
 			return "", err
 		}

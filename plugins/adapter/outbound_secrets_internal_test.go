@@ -28,7 +28,7 @@ func secretFile(t *testing.T, text string) string {
 func senderWith(t *testing.T, secrets map[string]Secret) *sender {
 	t.Helper()
 	o := &Options{Allow: registry.Strings{registryOrigin, otherOrigin}, Secrets: secrets}
-	out, err := newSender(&guest.Manifest{HTTP: []string{allowlist.Any}}, o, &guest.Stats{})
+	out, err := newSender(&guest.Manifest{HTTP: []string{allowlist.Any}}, o, &guest.Stats{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

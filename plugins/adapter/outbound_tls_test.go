@@ -79,6 +79,9 @@ func TestAuthoritiesAreReadAgain(t *testing.T) {
 		t.Error(err)
 	}
 	overwrite(t, o.TLS.CA, string(ours.CertPEM))
+	if _, err := a.Lookup(t.Context(), "web", nil); err != nil {
+		t.Errorf("before a reload: %v", err)
+	}
 	if err := h.Reload("echo"); err != nil {
 		t.Fatal(err)
 	}

@@ -27,7 +27,7 @@ func Record(ctx context.Context, m *guest.Module, o Options, cases []Case, logge
 	}
 	o.Name, o.Pool = m.Manifest.Name, 1
 	counts := &guest.Stats{}
-	out, err := newSender(&m.Manifest, &o, counts)
+	out, err := newSender(&m.Manifest, &o, counts, nil)
 	if err != nil {
 		return nil, err
 	}

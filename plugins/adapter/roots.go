@@ -9,12 +9,18 @@ import (
 	"sync"
 
 	"github.com/edgecache/edgecache/internal/base/textfile"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
-// roots returns a function for the authorities that the host trusts with these settings, as PEM.
+// roots returns the authorities that the host trusts with these settings, as PEM.
 // A module needs them if its library does TLS itself.
-func (t TLS) roots() (func() []byte, error) {
+func (t TLS) roots() (*certs.Renewable[func() []byte], error) {
+	return certs.Follow(t.readRoots, nil, t.CA)
+}
+
+// readRoots returns a function, because most modules never ask, and the system has many authorities.
+func (t TLS) readRoots() (func() []byte, error) {
 	if t.CA == "" {
 		return sync.OnceValue(systemRoots), nil
 	}
@@ -22,11 +28,15 @@ func (t TLS) roots() (func() []byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("tls.ca: %w", err)
 	}
+	own := certificatesIn(text)
+	if len(own) == 0 {
+		return nil, fmt.Errorf("tls.ca: %s holds no PEM certificate", t.CA)
+	}
 	return sync.OnceValue(func() []byte {
 		if t.CAMode == outbound.CAAdd {
-			return append(certificatesIn(text), systemRoots()...)
+			return append(own, systemRoots()...)
 		}
-		return certificatesIn(text)
+		return own
 	}), nil
 }
 

@@ -20,7 +20,8 @@ func TestAModuleGetsTheAuthoritiesThatTheHostTrusts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := string(roots()); got != want {
+		text, _ := roots.Get(0)
+		if got := string(text()); got != want {
 			t.Errorf("%+v:\n%s\nwant\n%s", settings, got, want)
 		}
 	}

@@ -49,6 +49,12 @@ func TestAGoAdapterWithOnlyALookupVerifiesItsServerItself(t *testing.T) {
 		if verified := errors.Is(err, registry.ErrNotFound); verified != (ca == trusted) || !verified && !strings.Contains(err.Error(), "unknown authority") {
 			t.Errorf("with the %s authority: %v", name, err)
 		}
+		if ca != trusted {
+			overwrite(t, ca.CertFile, string(trusted.CertPEM))
+			if _, err = a.Lookup(t.Context(), "web", nil); !errors.Is(err, registry.ErrNotFound) {
+				t.Errorf("after the authority was renewed: %v", err)
+			}
+		}
 		if can := a.Can(); can.List || can.WatchAll {
 			t.Errorf("it can %+v, want neither list nor watch", can)
 		}

@@ -1,7 +1,7 @@
 package adapter
 
 import (
-	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -82,15 +82,16 @@ func (s *Set) Open(o Options) (*Adapter, error) {
 
 // files are the files that the options of an adapter name.
 type files struct {
-	module *guest.Module
-	tls    *tls.Config
+	module      *guest.Module
+	authorities *x509.CertPool
 }
 
 func (s *Set) read(o *Options) (f *files, err error) {
-	f = &files{}
-	if f.tls, err = o.TLS.load(); err != nil {
+	secure, err := o.TLS.load(nil)
+	if err != nil {
 		return nil, err
 	}
+	f = &files{authorities: secure.Config().RootCAs}
 	if f.module = o.Loaded; f.module == nil {
 		f.module, err = s.cache.Load(o.Plugin, o.Manifest, o.SHA256)
 	}

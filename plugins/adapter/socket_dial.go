@@ -78,13 +78,12 @@ func (o *sender) dialer(resolver *net.Resolver) func(context.Context, *url.URL) 
 	}
 }
 
-// secure starts TLS on a connection, and closes it if that fails. A sender without
-// settings for TLS has a fixture for a server, which speaks plain text.
+// secure starts TLS on a connection, and closes it if that fails. A fixture speaks plain text.
 func (o *sender) secure(ctx context.Context, conn net.Conn, u *url.URL) (net.Conn, error) {
-	if o.tls == nil {
+	if o.scripted() {
 		return conn, nil
 	}
-	config := o.tls.Clone()
+	config := o.tls.Config()
 	config.ServerName = cmp.Or(config.ServerName, u.Hostname())
 	client := tls.Client(conn, config)
 	if err := client.HandshakeContext(ctx); err != nil {

@@ -31,7 +31,7 @@ func (o *Options) Time() time.Duration { return cmp.Or(o.Timeout, DefaultTimeout
 
 // Mistakes returns what is wrong with the options. Each error begins with its key.
 func (o *Options) Mistakes() (errs []error) {
-	if _, err := o.TLS.Config(outbound.CAAdd); err != nil {
+	if _, err := o.TLS.Load(outbound.CAAdd, nil); err != nil {
 		errs = []error{err}
 		if many, ok := err.(interface{ Unwrap() []error }); ok {
 			errs = many.Unwrap()

@@ -97,7 +97,7 @@ func newSession(source string, o Options) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	secure, err := o.TLS.Config(outbound.CAAdd)
+	secure, err := o.TLS.Load(outbound.CAAdd, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +110,7 @@ func newSession(source string, o Options) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &session{place: p, options: o, transport: outbound.NewThirdParty(outbound.TransportOptions{TLS: secure}, own)}
+	s := &session{place: p, options: o, transport: outbound.NewThirdParty(outbound.TransportOptions{}, secure, own)}
 	s.client = &auth.Client{Client: &http.Client{Transport: s, CheckRedirect: redirect}, Cache: auth.NewCache(), Credential: logins}
 	s.client.SetUserAgent("edgecache")
 	return s, nil

@@ -12,7 +12,6 @@ package a2a
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -24,6 +23,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/netio/allowlist"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -89,7 +89,9 @@ func (a *Agent) UnmarshalYAML(unmarshal func(any) error) error {
 // Catalogs and to the origins in Allow, and not to others that catalogues name.
 type TLS outbound.TLS
 
-func (t TLS) load() (*tls.Config, error) { return outbound.TLS(t).Config(outbound.CAAdd) }
+func (t TLS) load(logger *slog.Logger) (certs.Client, error) {
+	return outbound.TLS(t).Load(outbound.CAAdd, logger)
+}
 
 func (o Options) withDefaults() Options {
 	o.Name = cmp.Or(o.Name, "a2a")
@@ -104,7 +106,7 @@ func (o Options) Validate() error {
 	_, agentsErr := o.agents()
 	_, catalogsErr := o.catalogs()
 	_, allowErr := allowlist.ParseList("allow", o.Allow)
-	_, tlsErr := o.TLS.load()
+	_, tlsErr := o.TLS.load(nil)
 	errs := []error{agentsErr, catalogsErr, allowErr, tlsErr}
 	if len(o.Agents) == 0 && len(o.Catalogs) == 0 {
 		errs = append(errs, errors.New("agents: missing; URLs of agents, or of catalogues in catalogs, expected"))

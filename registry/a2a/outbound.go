@@ -54,15 +54,15 @@ func newTransports(o *Options) (*transports, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg, err := o.TLS.load()
+	secure, err := o.TLS.load(o.Logger)
 	if err != nil {
 		return nil, err
 	}
 	rules := allowlist.Public(granted)
 	return &transports{
 		rules:   rules,
-		direct:  outbound.NewPool(outbound.Transport(outbound.TransportOptions{TLS: cfg, Conns: maxConns})),
-		guarded: outbound.NewThirdParty(outbound.TransportOptions{TLS: cfg, Conns: maxConns, Resolver: o.Resolver, Admit: rules.AllowAddress}, granted),
+		direct:  outbound.NewPool(outbound.Transport(outbound.TransportOptions{Conns: maxConns}), secure),
+		guarded: outbound.NewThirdParty(outbound.TransportOptions{Conns: maxConns, Resolver: o.Resolver, Admit: rules.AllowAddress}, secure, granted),
 	}, nil
 }
 

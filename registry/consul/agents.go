@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
@@ -72,7 +73,7 @@ func (t *table) join(addresses []string) routes {
 		a := t.agents[at]
 		if a == nil {
 			a = &agent{watches: newSlots(maxWatches, firstWatches), reads: newSlots(maxReads, maxReads),
-				lookups: newSlots(maxLookups, maxLookups), conns: outbound.NewPool(fetch.Plain(maxConns))}
+				lookups: newSlots(maxLookups, maxLookups), conns: outbound.NewPool(fetch.Plain(maxConns), certs.Client{})}
 			t.agents[at] = a
 		}
 		a.users++

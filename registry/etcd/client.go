@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net"
 	"strings"
 	"sync"
 	"time"
@@ -15,9 +16,11 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -28,6 +31,7 @@ import (
 type client struct {
 	options   Options
 	endpoints []string
+	secure    []grpc.DialOption // none: the endpoints have no TLS
 
 	ctx  context.Context // ends with close
 	stop context.CancelFunc
@@ -38,11 +42,18 @@ type client struct {
 }
 
 func newClient(o Options) (*client, error) {
-	endpoints, _, err := o.endpoints()
+	endpoints, encrypted, err := o.endpoints()
 	if err != nil {
 		return nil, err
 	}
 	c := &client{options: o, endpoints: endpoints, turn: make(chan struct{}, 1)}
+	if encrypted {
+		settings, err := o.TLS.Load(o.Logger)
+		if err != nil {
+			return nil, err
+		}
+		c.secure = []grpc.DialOption{grpc.WithTransportCredentials(renewedTLS{credentials.NewTLS(settings.Config()), settings})}
+	}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	return c, nil
 }
@@ -110,19 +121,15 @@ func (c *client) login(ctx context.Context) (*clientv3.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	tls, err := c.options.TLS.Config()
-	if err != nil {
-		return nil, err
-	}
 	lifetime, end := context.WithCancel(context.Background())
 	stopped := context.AfterFunc(ctx, end)
 	conn, err := clientv3.New(clientv3.Config{
-		Endpoints: c.endpoints, Username: c.options.Username, Password: password, TLS: tls, Context: lifetime, Logger: zap.NewNop(),
+		Endpoints: c.endpoints, Username: c.options.Username, Password: password, Context: lifetime, Logger: zap.NewNop(),
 		DialKeepAliveTime: 10 * time.Second, DialKeepAliveTimeout: 5 * time.Second,
-		DialOptions: []grpc.DialOption{grpc.WithChainUnaryInterceptor(paceCall), grpc.WithChainStreamInterceptor(paceStream), grpc.WithConnectParams(grpc.ConnectParams{
+		DialOptions: append([]grpc.DialOption{grpc.WithChainUnaryInterceptor(paceCall), grpc.WithChainStreamInterceptor(paceStream), grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 5 * time.Second,
-		}), grpc.WithAuthority(tls.ServerName)}, // otherwise the client replaces the name by the member's host
+		}), grpc.WithAuthority(c.options.TLS.ServerName)}, c.secure...), // otherwise the client replaces the name by the member's host
 	})
 	if err == nil && !stopped() {
 		_ = conn.Close()
@@ -134,6 +141,18 @@ func (c *client) login(ctx context.Context) (*clientv3.Client, error) {
 	}
 	return conn, nil
 }
+
+// renewedTLS gives each handshake the current files, because gRPC reconnects by itself.
+type renewedTLS struct {
+	credentials.TransportCredentials
+	settings certs.Client
+}
+
+func (r renewedTLS) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return credentials.NewTLS(r.settings.Config()).ClientHandshake(ctx, authority, conn)
+}
+
+func (r renewedTLS) Clone() credentials.TransportCredentials { return r }
 
 // everything lets an answer be as large as etcd sends it.
 func everything() grpc.CallOption { return grpc.MaxCallRecvMsgSize(math.MaxInt32) }

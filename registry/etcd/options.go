@@ -66,7 +66,7 @@ func (o Options) Validate() error {
 	_, secure, err := o.endpoints()
 	errs := []error{err}
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	if _, err := o.TLS.Config(); err != nil {
+	if _, err := o.TLS.Load(nil); err != nil {
 		errs = append(errs, err)
 	}
 	if !secure && err == nil && o.TLS != (fetch.TLS{}) {

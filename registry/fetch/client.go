@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -41,13 +42,13 @@ func New(o Options) (*Client, error) {
 		o.Servers.CheckThrough(o.Transport, urlsOf(addresses))
 		return &Client{options: o, addresses: addresses, http: http.Client{Transport: o.Transport, CheckRedirect: checkAnyRedirect}}, nil
 	}
-	cfg := o.Config
-	if cfg == nil {
-		if cfg, err = o.TLS.Config(); err != nil {
-			return nil, err
-		}
+	var secure certs.Client
+	if o.Config != nil {
+		secure = *o.Config
+	} else if secure, err = o.TLS.Load(o.Logger); err != nil {
+		return nil, err
 	}
-	t := outbound.Transport(outbound.TransportOptions{TLS: cfg, Conns: o.MaxConns})
+	t := outbound.Transport(outbound.TransportOptions{Conns: o.MaxConns})
 	if o.Proxy != nil {
 		t.Proxy = o.Proxy
 	}
@@ -56,7 +57,7 @@ func New(o Options) (*Client, error) {
 	}
 	c := new(Client)
 	t.DialContext = counted(t.DialContext, &c.open)
-	own := newTransport(outbound.NewPool(t), &o, addresses)
+	own := newTransport(outbound.NewPool(t, secure), &o, addresses)
 	c.options, c.addresses, c.transport, c.http = o, addresses, own, http.Client{Transport: own, CheckRedirect: checkRedirect}
 	if o.Wrap != nil {
 		c.http.Transport = o.Wrap(own)

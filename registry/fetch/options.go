@@ -6,7 +6,6 @@ package fetch
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/textfile"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -39,7 +39,7 @@ type Options struct {
 	Address  []string          // base URLs; they are tried in order, beginning with the last one that worked
 	Servers  *outbound.Servers // chooses among Address, and has as many; nil: the client shares that choice with nobody
 	TLS      TLS
-	Config   *tls.Config                           // in place of TLS, for settings that are not in files; nil: none
+	Config   *certs.Client                         // in place of TLS, for settings that are not in files; nil: none
 	Proxy    func(*http.Request) (*url.URL, error) // nil: as the environment says
 	MaxBytes int64                                 // of one body after decompression; 0: 32 MiB
 	MaxConns int                                   // connections to one address, whether in use or idle; 0: unlimited
@@ -123,7 +123,7 @@ func (o Options) withDefaults() Options {
 // key. Validate also reads the files that TLS names.
 func (o Options) Validate() error {
 	_, addrErr := parseAddresses(o.Address)
-	_, tlsErr := o.TLS.Config()
+	_, tlsErr := o.TLS.Load(nil)
 	var capErr error
 	if o.MaxBytes < 0 {
 		capErr = fmt.Errorf("max_bytes: %d is negative", o.MaxBytes)
@@ -176,6 +176,8 @@ func parseAddress(s string) (address, error) {
 	return a, err
 }
 
-// Config reads the files and returns the settings, for connections that are not
-// made by a [Client].
-func (t TLS) Config() (*tls.Config, error) { return outbound.TLS(t).Config(outbound.CAReplace) }
+// Load returns settings that follow the files, for connections that are not
+// made by a [Client]. The logger may be nil.
+func (t TLS) Load(logger *slog.Logger) (certs.Client, error) {
+	return outbound.TLS(t).Load(outbound.CAReplace, logger)
+}

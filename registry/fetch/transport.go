@@ -2,7 +2,6 @@ package fetch
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -32,8 +31,8 @@ func Plain(conns int) *http.Transport {
 // host of the request and the address to which it resolved, both with a port.
 // The transport uses no proxy, because a proxy would resolve the host itself. A
 // nil resolver is that of the system.
-func Guarded(conns int, cfg *tls.Config, resolver *net.Resolver, admit func(host, address string) error) *http.Transport {
-	return outbound.Transport(outbound.TransportOptions{TLS: cfg, Conns: conns, Resolver: resolver, Admit: admit})
+func Guarded(conns int, resolver *net.Resolver, admit func(host, address string) error) *http.Transport {
+	return outbound.Transport(outbound.TransportOptions{Conns: conns, Resolver: resolver, Admit: admit})
 }
 
 // A transport has a client's own connections.

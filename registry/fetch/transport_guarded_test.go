@@ -21,7 +21,7 @@ func TestAGuardedTransportAsksBeforeEachConnection(t *testing.T) {
 	defer begin.Close()
 	denied := ""
 	var asked []string
-	guarded := fetch.Guarded(2, nil, nil, func(host, address string) error {
+	guarded := fetch.Guarded(2, nil, func(host, address string) error {
 		asked = append(asked, host+" "+address)
 		if "http://"+address == denied {
 			return errors.New("not there")

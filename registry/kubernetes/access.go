@@ -2,9 +2,9 @@ package kubernetes
 
 import (
 	"cmp"
-	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/edgecache/edgecache/internal/base/textfile"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
 
@@ -20,7 +20,7 @@ import (
 type access struct {
 	origin    string // where these settings come from, for people
 	address   []string
-	tls       *tls.Config
+	tls       certs.Client
 	proxy     func(*http.Request) (*url.URL, error) // nil: as the environment says
 	namespace string                                // of the pod or the context
 	login     *login
@@ -30,6 +30,7 @@ type access struct {
 	read    *kubeconfig // what the files had
 	context string
 	cluster map[string]any // for credential plugins
+	logger  *slog.Logger   // is told of renewed certificates; nil: discard
 }
 
 // errNowhere means that there is no cluster to be found without settings.
@@ -41,7 +42,7 @@ func (o *Options) access() (*access, error) {
 	case len(o.Address) > 0:
 		return o.accessOfAddress()
 	case len(o.Kubeconfig) > 0:
-		return readKubeconfig(o.Kubeconfig, o.Context)
+		return readKubeconfig(o.Kubeconfig, o.Context, o.Logger)
 	case o.Context == "" && o.isPod():
 		return o.accessOfPod()
 	}
@@ -49,15 +50,15 @@ func (o *Options) access() (*access, error) {
 	if len(paths) == 0 {
 		return nil, fmt.Errorf("kubeconfig: %w: %s is missing; name a kubeconfig or an address", errNowhere, cmp.Or(os.Getenv("KUBECONFIG"), "~/.kube/config"))
 	}
-	return readKubeconfig(paths, o.Context)
+	return readKubeconfig(paths, o.Context, o.Logger)
 }
 
 func (o *Options) accessOfAddress() (*access, error) {
-	cfg, err := o.TLS.Config()
+	secure, err := o.TLS.Load(o.Logger)
 	if err != nil {
 		return nil, err
 	}
-	return &access{origin: "the configuration", address: o.Address, tls: cfg, login: &login{token: o.token().Get}}, nil
+	return &access{origin: "the configuration", address: o.Address, tls: secure, login: &login{token: o.token().Get}}, nil
 }
 
 // isPod reports whether the process runs in a pod that may use the API.
@@ -68,7 +69,7 @@ func (o *Options) isPod() bool {
 
 // accessOfPod returns the access that Kubernetes gives to each pod.
 func (o *Options) accessOfPod() (*access, error) {
-	authorities, err := textfile.ReadAuthorities(filepath.Join(o.Pod, "ca.crt"))
+	authorities, err := certs.FollowAuthorities(filepath.Join(o.Pod, "ca.crt"), o.Logger)
 	if err != nil {
 		return nil, fmt.Errorf("the service account of this pod: %w", err)
 	}
@@ -76,7 +77,7 @@ func (o *Options) accessOfPod() (*access, error) {
 	host := net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), cmp.Or(os.Getenv("KUBERNETES_SERVICE_PORT"), "443"))
 	return &access{
 		origin: "the service account of this pod", address: []string{"https://" + host},
-		tls: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: authorities}, namespace: strings.TrimSpace(string(namespace)),
+		tls: certs.Client{Authorities: authorities}, namespace: strings.TrimSpace(string(namespace)),
 		login: &login{token: tokenOf("the service account of this pod", "", filepath.Join(o.Pod, "token"))},
 	}, nil
 }

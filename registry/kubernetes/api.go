@@ -54,7 +54,7 @@ func (a *api) useLocked(access *access) error {
 	}
 	client, err := fetch.New(fetch.Options{
 		Registry: a.o.Name, Address: access.address, Servers: servers,
-		Config: access.tls, Proxy: access.proxy, Header: access.login.set, Explain: explain,
+		Config: &access.tls, Proxy: access.proxy, Header: access.login.set, Explain: explain,
 		Trace: a.o.Trace, Inject: a.o.Inject, Logger: a.o.Logger,
 	})
 	if err == nil {
@@ -160,7 +160,7 @@ func (a *api) renew(access *access, client *fetch.Client, status int) bool {
 	if status != http.StatusUnauthorized || !access.login.refused() {
 		return false
 	}
-	client.Close() // a connection keeps its client certificate
+	a.replace(client, access) // a connection keeps its client certificate, and a watch keeps it open
 	return true
 }
 

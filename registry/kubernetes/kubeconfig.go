@@ -1,11 +1,11 @@
 package kubernetes
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"os"
@@ -18,6 +18,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/strictyaml"
 	"github.com/edgecache/edgecache/internal/base/textfile"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 // A kubeconfig is what the source reads of such files. They have further fields,
@@ -79,7 +80,7 @@ func kubectlPaths() []string {
 
 // readKubeconfig returns the access of a context. The files count as one: of two
 // entries with the same name, the first counts.
-func readKubeconfig(paths []string, context string) (*access, error) {
+func readKubeconfig(paths []string, context string, logger *slog.Logger) (*access, error) {
 	var all kubeconfig
 	for _, path := range paths {
 		one, err := parseKubeconfig(path)
@@ -94,7 +95,7 @@ func readKubeconfig(paths []string, context string) (*access, error) {
 		all.Contexts = append(all.Contexts, one.Contexts...)
 	}
 	where := strings.Join(paths, ", ")
-	a, err := all.access(context)
+	a, err := all.access(context, logger)
 	if err != nil {
 		return nil, fmt.Errorf("%w (in %s)", err, where)
 	}
@@ -109,7 +110,7 @@ func (a *access) edited() *access {
 	if a.read == nil {
 		return nil
 	}
-	now, err := readKubeconfig(a.paths, a.context)
+	now, err := readKubeconfig(a.paths, a.context, a.logger)
 	if err != nil || reflect.DeepEqual(now.read, a.read) || !slices.Equal(now.address, a.address) {
 		return nil
 	}
@@ -168,7 +169,7 @@ func parseKubeconfig(path string) (*kubeconfig, error) {
 }
 
 // access returns the access of a context, or of the current one.
-func (k *kubeconfig) access(name string) (*access, error) {
+func (k *kubeconfig) access(name string, logger *slog.Logger) (*access, error) {
 	if name == "" {
 		name = k.CurrentContext
 	}
@@ -184,7 +185,7 @@ func (k *kubeconfig) access(name string) (*access, error) {
 		return nil, fmt.Errorf("context: there is no %q; one of %q expected", name, names)
 	}
 	context := k.Contexts[at].Context
-	a := &access{context: name, namespace: context.Namespace, login: &login{}}
+	a := &access{context: name, namespace: context.Namespace, login: &login{}, logger: logger}
 	for i := range k.Clusters {
 		if c := &k.Clusters[i]; c.Name == context.Cluster {
 			if err := c.Cluster.apply(a); err != nil {
@@ -217,15 +218,14 @@ func (c *configCluster) apply(a *access) error {
 		return fmt.Errorf("server: %q: a URL like https://10.0.0.1:6443 expected", textfile.WithoutCredentials(c.Server))
 	}
 	a.address = []string{c.Server}
-	a.tls = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: c.ServerName, InsecureSkipVerify: c.Insecure}
+	a.tls = certs.Client{ServerName: c.ServerName, Insecure: c.Insecure}
 	pem, err := inline("certificate-authority", c.AuthorityData, c.Authority)
 	if err != nil {
 		return err
 	}
 	if a.cluster = c.info(pem); pem != nil {
-		a.tls.RootCAs = x509.NewCertPool()
-		if !a.tls.RootCAs.AppendCertsFromPEM(pem) {
-			return errors.New("certificate-authority holds no PEM certificate")
+		if a.tls.Authorities, err = certs.Follow(c.authorities, a.logger, c.Authority); err != nil {
+			return err
 		}
 	}
 	if c.Proxy != "" {
@@ -236,6 +236,18 @@ func (c *configCluster) apply(a *access) error {
 		a.proxy = http.ProxyURL(proxy)
 	}
 	return nil
+}
+
+func (c *configCluster) authorities() (*x509.CertPool, error) {
+	pem, err := inline("certificate-authority", c.AuthorityData, c.Authority)
+	if err != nil {
+		return nil, err
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(pem) {
+		return nil, errors.New("certificate-authority holds no PEM certificate")
+	}
+	return pool, nil
 }
 
 // inline returns the text of a field that has it in base64, or else that of the

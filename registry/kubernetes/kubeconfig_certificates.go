@@ -8,7 +8,7 @@ func (o *Options) Certificates() (pem []byte) {
 	if len(o.Kubeconfig) == 0 {
 		return nil
 	}
-	a, err := readKubeconfig(o.Kubeconfig, o.Context)
+	a, err := readKubeconfig(o.Kubeconfig, o.Context, nil)
 	if err != nil {
 		return nil
 	}

@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 type configUser struct {
@@ -55,14 +57,13 @@ type configExec struct {
 	ProvideClusterInfo bool   `yaml:"provideClusterInfo"`
 }
 
-// certificate returns the user's client certificate, or nil if there is none.
 func (u *configUser) certificate() (*tls.Certificate, error) {
 	cert, err := inline("client-certificate", u.CertificateData, u.Certificate)
 	if err != nil {
 		return nil, err
 	}
 	key, err := inline("client-key", u.KeyData, u.Key)
-	if err != nil || cert == nil && key == nil {
+	if err != nil {
 		return nil, err
 	}
 	pair, err := tls.X509KeyPair(cert, key)
@@ -80,12 +81,10 @@ func (u *configUser) apply(a *access) error {
 	if err != nil {
 		return err
 	}
-	pair, err := u.certificate()
-	if err != nil {
-		return err
-	}
-	if pair != nil {
-		a.tls.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return u.certificate() }
+	if cmp.Or(u.Certificate, u.CertificateData, u.Key, u.KeyData) != "" {
+		if a.tls.Certificate, err = certs.Follow(u.certificate, a.logger, u.Certificate, u.Key); err != nil {
+			return err
+		}
 	}
 	key := "kubeconfig: token"
 	if u.TokenFile != "" {
@@ -95,8 +94,8 @@ func (u *configUser) apply(a *access) error {
 	if u.Exec == nil || u.Token != "" || u.TokenFile != "" {
 		return nil
 	}
-	if a.login.plugin, err = u.Exec.plugin(a); err == nil && pair == nil {
-		a.tls.GetClientCertificate = a.login.plugin.certificate
+	if a.login.plugin, err = u.Exec.plugin(a); err == nil {
+		a.tls.GetCertificate = a.login.plugin.certificate
 	}
 	return err
 }

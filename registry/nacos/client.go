@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/fetch"
@@ -24,6 +25,7 @@ import (
 type client struct {
 	options Options
 	servers []server
+	secure  certs.Client
 	http    *fetch.Client
 	door    *fetch.Client // for logins: with a token, Nacos accepts every password and renews nothing
 	logins  turn
@@ -55,7 +57,11 @@ func newClient(o Options) (*client, error) {
 	if c.servers, err = o.servers(); err != nil {
 		return nil, err
 	}
+	if c.secure, err = o.TLS.Load(o.Logger); err != nil {
+		return nil, err
+	}
 	f := o.fetch(c.servers)
+	f.Config = &c.secure
 	if c.door, err = fetch.New(f); err != nil {
 		return nil, err
 	}

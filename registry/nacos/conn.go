@@ -2,7 +2,6 @@ package nacos
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -64,18 +63,18 @@ type conn struct {
 	moveTo string     // the host and port to which the server sends its clients
 }
 
-func newChannel(s server, cfg *tls.Config) (*grpc.ClientConn, error) {
+func (c *client) newChannel(s server) (*grpc.ClientConn, error) {
 	secure := insecure.NewCredentials()
 	if s.tls {
-		secure = credentials.NewTLS(cfg)
+		secure = credentials.NewTLS(c.secure.Config())
 	}
 	return grpc.NewClient("passthrough:///"+s.rpc, grpc.WithTransportCredentials(secure),
 		grpc.WithDefaultCallOptions(grpc.ForceCodec(rpc.Codec{}), grpc.MaxCallRecvMsgSize(maxAnswer)))
 }
 
 // openConn connects to a server. The context limits only the opening.
-func (c *client) openConn(ctx context.Context, s server, cfg *tls.Config) (*conn, error) {
-	channel, err := newChannel(s, cfg)
+func (c *client) openConn(ctx context.Context, s server) (*conn, error) {
+	channel, err := c.newChannel(s)
 	if err != nil {
 		return nil, err
 	}

@@ -71,10 +71,6 @@ func (c *client) leave(old *conn) {
 }
 
 func (c *client) dial(ctx context.Context) (*conn, error) {
-	cfg, err := c.options.TLS.Config()
-	if err != nil {
-		return nil, err
-	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.ctx, cancel)()
@@ -83,11 +79,11 @@ func (c *client) dial(ctx context.Context) (*conn, error) {
 		limit = slowDialTimeout
 	}
 	var cn *conn
-	var failed error
+	var err, failed error
 	c.http.Servers().Try(ctx, func(share context.Context, at int) bool {
 		attempt, cancel := context.WithTimeout(share, limit)
 		defer cancel()
-		if cn, err = c.openConn(attempt, c.servers[at], cfg); err != nil && failed != nil {
+		if cn, err = c.openConn(attempt, c.servers[at]); err != nil && failed != nil {
 			err = fmt.Errorf("%w; before: %w", err, failed)
 		}
 		failed = err
@@ -100,11 +96,7 @@ func (c *client) dial(ctx context.Context) (*conn, error) {
 }
 
 // probe returns nil as soon as any server answers over a new connection.
-func (c *client) probe(ctx context.Context) error {
-	cfg, err := c.options.TLS.Config()
-	if err != nil {
-		return err
-	}
+func (c *client) probe(ctx context.Context) (err error) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -112,7 +104,7 @@ func (c *client) probe(ctx context.Context) error {
 	results := make(chan error, len(c.servers))
 	for _, s := range c.servers {
 		asking.Go(func() {
-			channel, err := newChannel(s, cfg)
+			channel, err := c.newChannel(s)
 			if err == nil {
 				defer channel.Close()
 				err = channel.Invoke(ctx, rpc.MethodRequest, &rpc.Payload{Kind: "ServerCheckRequest", Body: []byte("{}")}, &rpc.Payload{})

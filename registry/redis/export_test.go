@@ -66,4 +66,6 @@ func Instances(text string, hash bool) (*registry.Record, error) {
 	return v.service("name")
 }
 
-func (s *Source) Probe(ctx context.Context, at string) error { return s.options.probe(ctx, at) }
+func (s *Source) Probe(ctx context.Context, at string) error {
+	return s.options.probe(ctx, at, s.secure)
+}

@@ -205,7 +205,7 @@ func (f *follower) beat(ctx context.Context) error {
 		err := stall.Ping{
 			Timeout: pingTime,
 			Ask:     func(ctx context.Context) error { return f.pingOne(ctx, l) },
-			Probe:   func(ctx context.Context) error { return f.source.options.probe(ctx, l.at) },
+			Probe:   func(ctx context.Context) error { return f.source.options.probe(ctx, l.at, f.source.secure) },
 			Overdue: func() { f.setStalled(true) },
 		}.Run(ctx)
 		if begins(err, "BUSY") { // with a long script

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
 
@@ -173,8 +174,8 @@ const (
 
 // connect makes a client. A single address may be that of a server alone or of
 // a member of a cluster, and the server knows which.
-func (o *Options) connect() (rueidis.Client, error) {
-	co, err := o.client()
+func (o *Options) connect(secure certs.Client) (rueidis.Client, error) {
+	co, err := o.client(secure)
 	if err != nil {
 		return nil, err
 	}
@@ -203,15 +204,21 @@ func inCluster(c rueidis.Client, limit time.Duration) bool {
 }
 
 // client returns the options of a client. It reads the files with passwords.
-func (o *Options) client() (co rueidis.ClientOption, err error) {
+func (o *Options) client(secure certs.Client) (co rueidis.ClientOption, err error) {
 	addresses, err := o.addresses()
 	if err != nil {
 		return co, err
 	}
 	dialer := net.Dialer{Timeout: o.Timeout, KeepAlive: keepAlive}
+	dial := func(ctx context.Context, to string, d *net.Dialer, config *tls.Config) (net.Conn, error) {
+		if config != nil { // the client reconnects by itself, with the settings that it began with
+			config = secure.Config()
+		}
+		return o.dial(ctx, to, d, config)
+	}
 	co = rueidis.ClientOption{
 		Username: o.Username, SelectDB: o.Database, ClientName: "edgecache",
-		Dialer: dialer, DialCtxFn: o.dial, ConnWriteTimeout: max(o.Timeout, keepAlive),
+		Dialer: dialer, DialCtxFn: dial, ConnWriteTimeout: max(o.Timeout, keepAlive),
 		ReadBufferEachConn: 64 << 10, WriteBufferEachConn: 64 << 10,
 		ClientSetInfo: rueidis.DisableClientSetInfo,
 		DisableCache:  true, // the cache of this program takes its place
@@ -224,9 +231,7 @@ func (o *Options) client() (co rueidis.ClientOption, err error) {
 		co.InitAddress = append(co.InitAddress, a.at)
 	}
 	if addresses[0].tls || o.TLS != (fetch.TLS{}) {
-		if co.TLSConfig, err = o.TLS.Config(); err != nil {
-			return co, err
-		}
+		co.TLSConfig = secure.Config()
 	}
 	if o.Sentinel.Master != "" {
 		co.Sentinel = rueidis.SentinelOption{MasterSet: o.Sentinel.Master, Username: o.Sentinel.Username, ClientName: "edgecache",
@@ -254,7 +259,6 @@ func (o *Options) dial(ctx context.Context, to string, d *net.Dialer, secure *tl
 		return newGuard(conn, most), nil
 	}
 	if secure.ServerName == "" {
-		secure = secure.Clone()
 		secure.ServerName, _, _ = net.SplitHostPort(to)
 	}
 	wrapped := tls.Client(conn, secure)
@@ -265,8 +269,8 @@ func (o *Options) dial(ctx context.Context, to string, d *net.Dialer, secure *tl
 }
 
 // probe returns nil if a server answers over a new connection, be it with the demand for a password.
-func (o *Options) probe(ctx context.Context, at string) error {
-	co, err := o.client()
+func (o *Options) probe(ctx context.Context, at string, secure certs.Client) error {
+	co, err := o.client(secure)
 	if err != nil {
 		return err
 	}

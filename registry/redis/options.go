@@ -124,7 +124,7 @@ func (o *Options) Validate() error {
 	if o.Expired < 0 {
 		bad("expired: %s is negative", o.Expired)
 	}
-	if _, err := o.TLS.Config(); err != nil {
+	if _, err := o.TLS.Load(nil); err != nil {
 		errs = append(errs, err)
 	}
 	return errors.Join(append(errs, o.checkCredentials()...)...)

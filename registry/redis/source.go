@@ -42,12 +42,14 @@ package redis
 import (
 	"github.com/redis/rueidis"
 
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // A Source answers lookups from Redis. It is safe for concurrent use.
 type Source struct {
 	options   Options
+	secure    certs.Client
 	addresses []address
 	prefixes  []string
 	identity  string
@@ -73,10 +75,14 @@ func New(o Options) (*Source, error) {
 		return nil, err
 	}
 	o = o.withDefaults()
-	s := &Source{options: o, prefixes: o.prefixes(), identity: o.identity()}
+	secure, err := o.TLS.Load(o.Logger)
+	if err != nil {
+		return nil, err
+	}
+	s := &Source{options: o, secure: secure, prefixes: o.prefixes(), identity: o.identity()}
 	s.addresses, _ = o.addresses() // Validate has reported the mistakes
 	s.link.closing = make(chan struct{})
-	s.link.open = func() (rueidis.Client, error) { return s.options.connect() }
+	s.link.open = func() (rueidis.Client, error) { return s.options.connect(secure) }
 	return s, nil
 }
 

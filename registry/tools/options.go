@@ -22,7 +22,6 @@ package tools
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
@@ -32,6 +31,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/allowlist"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -77,7 +77,9 @@ type Server struct {
 // the origins in Allow, and not to other servers of From.
 type TLS outbound.TLS
 
-func (t TLS) load() (*tls.Config, error) { return outbound.TLS(t).Config(outbound.CAReplace) }
+func (t TLS) load() (certs.Client, error) {
+	return outbound.TLS(t).Load(outbound.CAReplace, nil)
+}
 
 // These are the values of Server.Transport, which are also protocols of
 // endpoints.

@@ -32,14 +32,14 @@ func newReach(o *Options) (*reach, error) {
 	if r.rules, err = allowlist.NewRules(nil, r.grants); err != nil {
 		return nil, err
 	}
-	cfg, err := o.TLS.load()
+	secure, err := o.TLS.load()
 	if err != nil {
 		return nil, err
 	}
-	options := outbound.TransportOptions{TLS: cfg, Idle: o.Connections} // there may be thousands of servers
-	r.named = &http.Client{Transport: outbound.NewPool(outbound.Transport(options)), CheckRedirect: checkRedirect}
+	options := outbound.TransportOptions{Idle: o.Connections} // there may be thousands of servers
+	r.named = &http.Client{Transport: outbound.NewPool(outbound.Transport(options), secure), CheckRedirect: checkRedirect}
 	options.Admit = r.checkAddress
-	r.listed = &http.Client{Transport: outbound.NewThirdParty(options, r.grants), CheckRedirect: checkRedirect}
+	r.listed = &http.Client{Transport: outbound.NewThirdParty(options, secure, r.grants), CheckRedirect: checkRedirect}
 	return r, nil
 }
 

@@ -1,7 +1,8 @@
-// Package certs keeps a server's certificate and its trusted authorities current
-// while their files are renewed. If the new files are missing or incomplete, or the
-// key does not fit, the old certificate stays in use.
+// Package certs keeps certificates and trusted authorities current while their files
+// are renewed. If the new files are missing or incomplete, or the key does not fit,
+// the old ones stay in use.
 //
+// [Renewable] has that rule. A [Reloader] applies it to a listener, and a [Client] to an upstream.
 // end.go decides when the end of a certificate is near, and says how to renew it.
 package certs
 
@@ -11,8 +12,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"log/slog"
-	"os"
-	"sync"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/textfile"
@@ -33,20 +32,11 @@ type Bundle struct {
 	Authorities *x509.CertPool  // nil without Options.CA
 }
 
-// A Reloader provides the newest usable content of the files. It has no
-// goroutine: its callers check the files.
+// A Reloader provides the newest usable content of a listener's files.
 type Reloader struct {
-	options Options
-
-	mu      sync.Mutex // held while the files are read; protects the fields below
-	current *Bundle
-	checked time.Time
-	loaded  stamp  // of the files that current came from
-	refused *stamp // of unusable files that were reported already
+	bundle   *Renewable[*Bundle]
+	interval time.Duration
 }
-
-// A stamp tells whether the files have changed.
-type stamp [3]struct{ modified, size int64 }
 
 // CheckPair returns an error if a certificate and its key cannot be used. The
 // error begins with the setting that is at fault, cert or key.
@@ -89,66 +79,31 @@ func End(c *tls.Config) time.Time {
 
 // Load reads the files for the first time.
 func Load(o Options) (*Reloader, error) {
-	r := &Reloader{options: o}
-	if err := r.Reload(); err != nil {
+	bundle, err := Follow(o.read, o.Logger, o.Cert, o.Key, o.CA)
+	if err != nil {
 		return nil, err
 	}
-	return r, nil
+	return &Reloader{bundle, o.Interval}, nil
 }
 
-// Reload reads the files now, even if they look unchanged.
-func (r *Reloader) Reload() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.loadLocked(r.stamp())
-}
+// Reload reads the files now, and says why they are unusable.
+func (r *Reloader) Reload() error { return r.bundle.Reload() }
 
 // Current returns the bundle for one handshake. It reads changed files first.
-// Unusable files are reported once, but tried at each check, because a repair of
-// their permissions does not change their stamp.
 func (r *Reloader) Current() *Bundle {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if time.Since(r.checked) < r.options.Interval {
-		return r.current
-	}
-	r.checked = time.Now()
-	now := r.stamp()
-	if now == r.loaded {
-		return r.current
-	}
-	if err := r.loadLocked(now); err == nil {
-		r.options.Logger.Info("certificate reloaded", "cert", r.options.Cert)
-	} else if r.refused == nil || *r.refused != now {
-		r.refused = &now
-		r.options.Logger.Warn("certificate changed but cannot be used; serving the old one", "cert", r.options.Cert, "error", err)
-	}
-	return r.current
+	b, _ := r.bundle.Get(r.interval)
+	return b
 }
 
-// loadLocked takes the stamp from before the files are read, so that a file that
-// is still being written is read again later.
-func (r *Reloader) loadLocked(before stamp) (err error) {
-	o, b := &r.options, &Bundle{}
+func (o Options) read() (_ *Bundle, err error) {
+	b := &Bundle{}
 	if b.Certificate, err = textfile.ReadKeyPair(o.Cert, o.Key); err != nil {
-		return fmt.Errorf("tls: cert %s, key %s: %w", o.Cert, o.Key, err)
+		return nil, fmt.Errorf("tls: cert %s, key %s: %w", o.Cert, o.Key, err)
 	}
 	if o.CA != "" {
 		if b.Authorities, err = textfile.ReadAuthorities(o.CA); err != nil {
-			return fmt.Errorf("tls: %s: %w", o.CASetting, err)
+			return nil, fmt.Errorf("tls: %s: %w", o.CASetting, err)
 		}
 	}
-	r.current, r.loaded, r.refused = b, before, nil
-	return nil
-}
-
-func (r *Reloader) stamp() stamp { return stampOf(r.options.Cert, r.options.Key, r.options.CA) }
-
-func stampOf(cert, key, ca string) (s stamp) {
-	for i, file := range []string{cert, key, ca} {
-		if info, err := os.Stat(file); err == nil {
-			s[i].modified, s[i].size = info.ModTime().UnixNano(), info.Size()
-		}
-	}
-	return s
+	return b, nil
 }

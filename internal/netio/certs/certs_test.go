@@ -95,7 +95,7 @@ func TestUnusableFilesLeaveTheOldCertificateAndAreReportedOnce(t *testing.T) {
 	f.shows("after the renewal", "second")
 }
 
-// A repair of permissions does not change the time or the size of a file either.
+// A copy may keep the time of a file.
 func TestUnusableFilesAreTriedAgainThoughTheyLookTheSame(t *testing.T) {
 	f, second := load(t, 0), testkit.NewAuthority(t, "second")
 	f.write(f.o.Cert, second.CertPEM)

@@ -100,7 +100,7 @@ type Watch struct {
 }
 
 type content struct {
-	stamp stamp
+	files digest
 	certs []*x509.Certificate
 }
 
@@ -130,8 +130,8 @@ func (w *Watch) Endings(files []File, node string, now time.Time) (endings []End
 }
 
 func (f File) reread(before content) content {
-	now := content{stamp: stampOf(f.Path, f.Key, "")}
-	if now.stamp == before.stamp {
+	now := content{}
+	if now.files, _ = digestOf(f.Path, f.Key); now.files == before.files {
 		return before
 	}
 	text, err := textfile.ReadPEM(f.Path)

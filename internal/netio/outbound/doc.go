@@ -10,7 +10,7 @@
 //     what to do about it.
 //   - [TLS] is the section `tls` of a registry or a feed.
 //   - [Transport] makes HTTP connections, and may check each address first.
-//     [Pool] bounds how often it repeats a request.
+//     [Pool] bounds how often it repeats a request, and follows renewed certificates.
 //     [ThirdParty] is the transport for URLs that the operator did not write.
 //     [Inline] makes ordinary reads with less work, above all under an [Abortable].
 //   - [Servers] chooses among the addresses of a source, and [OutcomeOf] says what became of a write.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"net"
 	"net/http"
@@ -27,14 +26,15 @@ type Inline struct {
 	rest     *Pool // has the settings of both
 	origin   *url.URL
 	address  string
-	tls      *tls.Config // nil: none
+	secure   bool
 	declined atomic.Bool // rest gets all requests
 	batch    workers.Batch
 
-	mu    sync.Mutex    // protects the fields below
-	idle  []*inlineConn // the oldest comes first
-	sweep *time.Timer   // nil: no connection is idle
-	drops int           // counts the calls of CloseIdleConnections
+	mu       sync.Mutex    // protects the fields below
+	idle     []*inlineConn // the oldest comes first
+	sweep    *time.Timer   // nil: no connection is idle
+	drops    int           // counts how often all connections were given up
+	renewals uint64        // of the TLS settings, at the last request
 }
 
 // NewInline returns a transport for an origin. The transport of rest must come from [Transport], be unused so far, and
@@ -42,11 +42,7 @@ type Inline struct {
 func NewInline(rest *Pool, origin *url.URL) *Inline {
 	t, port := &Inline{rest: rest, origin: origin}, "80"
 	if origin.Scheme == "https" {
-		t.tls, port = cmp.Or(rest.TLSClientConfig.Clone(), &tls.Config{}), "443"
-		t.tls.ServerName, t.tls.NextProtos = cmp.Or(t.tls.ServerName, origin.Hostname()), []string{"h2", "http/1.1"}
-		if rest.multiplexed != nil {
-			t.tls.NextProtos = []string{"http/1.1"}
-		}
+		t.secure, t.renewals, port = true, rest.renewing.tls.Renewals(renewalCheck), "443"
 	}
 	t.address = net.JoinHostPort(origin.Hostname(), cmp.Or(origin.Port(), port))
 	ascii, _ := httpguts.PunycodeHostPort(t.address)
@@ -148,8 +144,13 @@ func (t *Inline) connect(ctx context.Context, repeated bool) (*inlineConn, error
 }
 
 func (t *Inline) take(reuse bool) (c *inlineConn, drops int) {
+	renewals := t.rest.renewing.tls.Renewals(renewalCheck)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.secure && renewals > t.renewals {
+		t.renewals = renewals
+		t.dropLocked()
+	}
 	if last := len(t.idle) - 1; reuse && last >= 0 {
 		c = t.idle[last]
 		t.idle = slices.Delete(t.idle, last, last+1)
@@ -196,6 +197,10 @@ func (t *Inline) CloseIdleConnections() {
 	t.rest.CloseIdleConnections()
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.dropLocked()
+}
+
+func (t *Inline) dropLocked() {
 	t.drops++
 	t.closeIdleLocked(0)
 }

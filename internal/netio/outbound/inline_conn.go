@@ -3,6 +3,7 @@ package outbound
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -42,7 +43,7 @@ func (t *Inline) dial(ctx context.Context, drops int) (*inlineConn, error) {
 	c := &inlineConn{of: t, drops: drops}
 	c.socket, err = newInlineSocket(tcp)
 	var wire net.Conn = c.socket
-	if err == nil && t.tls != nil {
+	if err == nil && t.secure {
 		wire, err = t.handshake(ctx, wire)
 	}
 	if err != nil {
@@ -57,7 +58,12 @@ func (t *Inline) dial(ctx context.Context, drops int) (*inlineConn, error) {
 func (t *Inline) handshake(ctx context.Context, socket net.Conn) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.rest.TLSHandshakeTimeout)
 	defer cancel()
-	secure := tls.Client(socket, t.tls)
+	config := t.rest.renewing.tls.Config()
+	config.ServerName, config.NextProtos = cmp.Or(config.ServerName, t.origin.Hostname()), []string{"h2", "http/1.1"}
+	if t.rest.multiplexed != nil {
+		config.NextProtos = []string{"http/1.1"}
+	}
+	secure := tls.Client(socket, config)
 	switch err := secure.HandshakeContext(ctx); {
 	case refusesProtocols(err), err == nil && secure.ConnectionState().NegotiatedProtocol == "h2":
 		return nil, ErrDeclined

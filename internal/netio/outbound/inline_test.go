@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/internal/testkit"
 )
@@ -54,8 +55,8 @@ func withEachScheme(t *testing.T, test func(t *testing.T, start func(script func
 				if scheme == "https" {
 					l = tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{ca.TLS}})
 				}
-				s.rest = outbound.Transport(outbound.TransportOptions{TLS: &tls.Config{RootCAs: ca.Pool()}})
-				s.via = outbound.NewInline(outbound.NewPool(s.rest), s.url)
+				s.rest = outbound.Transport(outbound.TransportOptions{})
+				s.via = outbound.NewInline(outbound.NewPool(s.rest, load(t, outbound.TLS{CA: ca.CertFile})), s.url)
 				var running sync.WaitGroup
 				running.Go(func() {
 					for c, err := l.Accept(); err == nil; c, err = l.Accept() {
@@ -317,7 +318,7 @@ func TestAnInlineAsksForGzipWhenNetHTTPWould(t *testing.T) {
 		return fmt.Sprintf("%v %v %d %q %v %t", req.Header, resp.Header, resp.ContentLength, body, err, resp.Request == req)
 	}
 	for _, disabled := range []bool{false, true} {
-		pool := outbound.NewPool(outbound.Transport(outbound.TransportOptions{}))
+		pool := outbound.NewPool(outbound.Transport(outbound.TransportOptions{}), certs.Client{})
 		pool.DisableCompression = disabled
 		inline := outbound.NewInline(pool, origin)
 		defer inline.CloseIdleConnections()
@@ -354,19 +355,20 @@ func TestAnInlineKeepsHTTP2ProxiesAndCertificates(t *testing.T) {
 	asks := whoAsks(t, ca)
 	for _, c := range []struct {
 		address string
-		change  func(*http.Transport)
+		change  func(*http.Transport, *outbound.TLS)
 		want    string
 	}{
-		{h2.URL, func(*http.Transport) {}, "200 HTTP/2.0 /a"},
-		{proxy.URL, func(rest *http.Transport) { rest.Proxy = http.ProxyURL(through) }, "200 HTTP/1.1 " + proxy.URL + "/a"},
-		{asks, func(*http.Transport) {}, "200 node@localhost"},
-		{asks, func(rest *http.Transport) { rest.TLSClientConfig.RootCAs = testkit.NewAuthority(t, "other").Pool() }, "fails"},
+		{h2.URL, func(*http.Transport, *outbound.TLS) {}, "200 HTTP/2.0 /a"},
+		{proxy.URL, func(rest *http.Transport, _ *outbound.TLS) { rest.Proxy = http.ProxyURL(through) }, "200 HTTP/1.1 " + proxy.URL + "/a"},
+		{asks, func(*http.Transport, *outbound.TLS) {}, "200 node@localhost"},
+		{asks, func(_ *http.Transport, section *outbound.TLS) { section.CA = testkit.NewAuthority(t, "other").CertFile }, "fails"},
 	} {
-		config := &tls.Config{RootCAs: ca.Pool(), ServerName: "localhost", Certificates: []tls.Certificate{ca.Issue(t, "node").TLS}}
-		rest := outbound.Transport(outbound.TransportOptions{TLS: config})
-		c.change(rest)
+		node := ca.Issue(t, "node")
+		section := outbound.TLS{CA: ca.CertFile, Cert: node.CertFile, Key: node.KeyFile, ServerName: "localhost"}
+		rest := outbound.Transport(outbound.TransportOptions{})
+		c.change(rest, &section)
 		origin, _ := url.Parse(c.address)
-		inline := outbound.NewInline(outbound.NewPool(rest), origin)
+		inline := outbound.NewInline(outbound.NewPool(rest, load(t, section)), origin)
 		(&scripted{t: t, url: origin, via: inline}).expect("GET", "/a", c.want)
 		inline.CloseIdleConnections()
 	}

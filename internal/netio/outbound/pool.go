@@ -9,15 +9,19 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 // A Pool is a transport that repeats a read at most once, and a write never (RFC 9110, section 9.2.2).
 //
 // If a connection that was idle ends without a response, an [http.Transport] tries the next one, so a request
 // that kills its server's worker kills one for each idle connection. A Pool repeats the request on a new
-// connection instead, because the other idle ones may be dead too. It also keeps the answer to an upload that was not read.
+// connection instead, because the other idle ones may be dead too. It also keeps the answer to an upload that was not read,
+// and follows renewed certificates and authorities.
 type Pool struct {
 	*http.Transport
+	renewing    *renewing
 	dial        func(ctx context.Context, network, host string) (net.Conn, error)
 	multiplexed *multiplexed // see [NewRelayPool]; nil: each server chooses the protocol
 }
@@ -28,7 +32,7 @@ var errSent = errors.New("the request was sent before")
 
 // NewPool takes over a result of [Transport] that is unused so far. Its DialContext must not change afterwards,
 // nor its Proxy, which is the only hook which can refuse an attempt.
-func NewPool(t *http.Transport) *Pool {
+func NewPool(t *http.Transport, secure certs.Client) *Pool {
 	proxy := t.Proxy
 	if proxy == nil {
 		proxy = http.ProxyURL(nil)
@@ -39,7 +43,7 @@ func NewPool(t *http.Transport) *Pool {
 		}
 		return proxy(req)
 	}
-	p := &Pool{Transport: t, dial: t.DialContext}
+	p := &Pool{Transport: t, renewing: newRenewing(t, secure), dial: t.DialContext}
 	t.DialContext = p.dialForUploads
 	return p
 }
@@ -54,7 +58,7 @@ func (p *Pool) RoundTrip(req *http.Request) (*http.Response, error) {
 
 // CloseIdleConnections closes the connections that are not in use.
 func (p *Pool) CloseIdleConnections() {
-	if p.Transport.CloseIdleConnections(); p.multiplexed != nil {
+	if p.renewing.closeIdle(); p.multiplexed != nil {
 		p.multiplexed.CloseIdleConnections()
 	}
 }
@@ -63,11 +67,11 @@ func (p *Pool) send(req *http.Request) (*http.Response, error) {
 	switch req.Method {
 	case "", http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
 	default:
-		return p.Transport.RoundTrip(unrepeatable(req))
+		return p.renewing.roundTrip(unrepeatable(req))
 	}
 	sent := new(atomic.Bool)
 	trace := &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }}
-	resp, err := p.Transport.RoundTrip(req.WithContext(httptrace.WithClientTrace(context.WithValue(req.Context(), sentKey{}, sent), trace)))
+	resp, err := p.renewing.roundTrip(req.WithContext(httptrace.WithClientTrace(context.WithValue(req.Context(), sentKey{}, sent), trace)))
 	switch err {
 	case errSent:
 		return p.repeat(req)
@@ -85,7 +89,7 @@ func (p *Pool) repeat(req *http.Request) (_ *http.Response, err error) {
 			return nil, err
 		}
 	}
-	single := p.Clone()
+	single := p.renewing.transport(req, renewalCheck).Clone()
 	single.DisableKeepAlives = true
 	return single.RoundTrip(req)
 }

@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/http"
 	"sync"
+
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 // A proxy reads a response only as fast as its client does. Over HTTP/1.1, TCP then slows the server down, and
@@ -16,14 +18,14 @@ import (
 const relayWindow = 256 << 10
 
 // NewRelayPool returns a pool for responses that go on to clients. It asks by HTTP/1.1, unless a server refuses that.
-// open returns a new result of [Transport], with TLS.
-func NewRelayPool(open func() *http.Transport) *Pool {
+// open returns a new result of [Transport].
+func NewRelayPool(open func() *http.Transport, secure certs.Client) *Pool {
 	usual, other := open(), open()
+	p := NewPool(usual, secure)
 	usual.Protocols, usual.TLSClientConfig.NextProtos = new(http.Protocols), []string{"http/1.1"}
 	usual.Protocols.SetHTTP1(true)
 	other.HTTP2.MaxReceiveBufferPerStream = relayWindow
-	p := NewPool(usual)
-	p.multiplexed = &multiplexed{Pool: NewPool(other)}
+	p.multiplexed = &multiplexed{Pool: NewPool(other, secure)}
 	return p
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -40,7 +41,7 @@ func TestAReadIsRepeatedOnceAndAWriteNever(t *testing.T) {
 				}
 			}))
 			origin, _ := url.Parse(server.URL)
-			pool, outer := outbound.NewPool(outbound.Transport(outbound.TransportOptions{})), outbound.NewPool(&http.Transport{})
+			pool, outer := outbound.NewPool(outbound.Transport(outbound.TransportOptions{}), certs.Client{}), outbound.NewPool(&http.Transport{}, certs.Client{})
 			outer.RegisterProtocol("http", pool)
 			inline := outbound.NewInline(pool, origin)
 			ask := func(path string) error {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -32,7 +33,7 @@ func poolThatWasReset(words string) *outbound.Pool {
 	t.DialContext = func(context.Context, string, string) (net.Conn, error) {
 		return resetConn{words: bytes.NewReader([]byte(words))}, nil
 	}
-	return outbound.NewPool(t)
+	return outbound.NewPool(t, certs.Client{})
 }
 
 func TestAPoolKeepsTheAnswerToAnUnreadUpload(t *testing.T) {

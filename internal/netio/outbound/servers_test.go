@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
@@ -111,7 +112,7 @@ func TestAWriteGoesOnAfterAFailedHandshakeButNotAfterItWasSent(t *testing.T) {
 	}))
 	defer server.Close()
 	addresses := []string{strings.Replace(server.URL, "http", "https", 1), server.URL, server.URL}
-	pool := outbound.NewPool(outbound.Transport(outbound.TransportOptions{}))
+	pool := outbound.NewPool(outbound.Transport(outbound.TransportOptions{}), certs.Client{})
 	resp, err := outbound.NewServers(3).Write(t.Context(), func(ctx context.Context, at int) (*http.Response, error) {
 		req, _ := http.NewRequestWithContext(ctx, http.MethodPut, addresses[at], nil)
 		return pool.RoundTrip(req)

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/netio/certs"
@@ -26,35 +27,34 @@ const (
 	CAAdd     = "add"
 )
 
-// Config reads the files and returns the settings, or all mistakes at once. Each
-// begins with its key. defaultMode stands for an empty CAMode.
-//
-// The client certificate is read again at each handshake, so that it can be
-// renewed in place. The authorities are read only here.
-func (t TLS) Config(defaultMode string) (*tls.Config, error) {
-	roots, err := t.authorities(cmp.Or(t.CAMode, defaultMode))
-	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName, RootCAs: roots}
-	errs := []error{err}
-	switch {
-	case t.Cert == "" && t.Key == "":
-	case t.Key == "":
-		errs = append(errs, errors.New("tls.key: missing; tls.cert needs its key"))
-	case t.Cert == "":
-		errs = append(errs, errors.New("tls.cert: missing; tls.key needs its certificate"))
-	default:
-		if err := certs.CheckPair(t.Cert, t.Key); err != nil {
-			errs = append(errs, fmt.Errorf("tls.%w", err))
-		}
-		cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			pair, err := textfile.ReadKeyPair(t.Cert, t.Key)
-			return &pair, err
-		}
-	}
-	return cfg, errors.Join(errs...)
+// Load reads the files and returns settings that follow them, or all mistakes at once.
+// Each begins with its key. defaultMode stands for an empty CAMode. The logger is told of
+// renewals, and may be nil.
+func (t TLS) Load(defaultMode string, logger *slog.Logger) (certs.Client, error) {
+	authorities, caErr := t.followAuthorities(cmp.Or(t.CAMode, defaultMode), logger)
+	certificate, certErr := t.followCertificate(logger)
+	return certs.Client{ServerName: t.ServerName, Authorities: authorities, Certificate: certificate}, errors.Join(caErr, certErr)
 }
 
-// authorities returns the authorities to trust, or nil for those of the system.
-func (t TLS) authorities(mode string) (*x509.CertPool, error) {
+func (t TLS) followCertificate(logger *slog.Logger) (*certs.Renewable[*tls.Certificate], error) {
+	switch {
+	case t.Cert == "" && t.Key == "":
+		return nil, nil //nolint:nilnil // nil stands for none
+	case t.Key == "":
+		return nil, errors.New("tls.key: missing; tls.cert needs its key")
+	case t.Cert == "":
+		return nil, errors.New("tls.cert: missing; tls.key needs its certificate")
+	}
+	return certs.Follow(func() (*tls.Certificate, error) {
+		if err := certs.CheckPair(t.Cert, t.Key); err != nil {
+			return nil, fmt.Errorf("tls.%w", err)
+		}
+		pair, err := textfile.ReadKeyPair(t.Cert, t.Key)
+		return &pair, err
+	}, logger, t.Cert, t.Key)
+}
+
+func (t TLS) followAuthorities(mode string, logger *slog.Logger) (*certs.Renewable[*x509.CertPool], error) {
 	switch {
 	case mode != CAReplace && mode != CAAdd:
 		return nil, fmt.Errorf("tls.ca_mode: %q: %s or %s expected", mode, CAReplace, CAAdd)
@@ -63,6 +63,10 @@ func (t TLS) authorities(mode string) (*x509.CertPool, error) {
 	case t.CA == "":
 		return nil, nil //nolint:nilnil // nil stands for the system's
 	}
+	return certs.Follow(func() (*x509.CertPool, error) { return t.readAuthorities(mode) }, logger, t.CA)
+}
+
+func (t TLS) readAuthorities(mode string) (*x509.CertPool, error) {
 	pem, err := textfile.ReadPEM(t.CA)
 	if err != nil {
 		return nil, fmt.Errorf("tls.ca: %w", err)

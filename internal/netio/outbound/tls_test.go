@@ -20,7 +20,7 @@ func TestMistakesInTheSectionTLS(t *testing.T) {
 		"tls.key: open ":                               {Cert: ca.CertFile, Key: ca.KeyFile + ".none"},
 		"tls.key: tls: private key does not match":     {Cert: ca.CertFile, Key: other.KeyFile},
 	} {
-		if _, err := section.Config(outbound.CAReplace); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := section.Load(outbound.CAReplace, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

@@ -2,7 +2,6 @@ package outbound
 
 import (
 	"context"
-	"crypto/tls"
 	"net"
 	"net/http"
 	"net/url"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/allowlist"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 const (
@@ -25,7 +25,6 @@ const (
 
 // TransportOptions configure a [Transport].
 type TransportOptions struct {
-	TLS      *tls.Config   // nil: the defaults
 	Conns    int           // the most connections to one host, whether in use or idle; 0: unlimited
 	Idle     int           // the most idle connections to all hosts together; 0: unlimited
 	Resolver *net.Resolver // nil: the system's
@@ -44,11 +43,10 @@ type TransportOptions struct {
 
 // Transport returns a transport that shares nothing. The caller must close its
 // idle connections. It takes proxies from the environment, except with Admit,
-// because a proxy would resolve the host itself. Put it into a [Pool] if it keeps connections.
+// because a proxy would resolve the host itself. A [Pool] gives it its TLS settings.
 func Transport(o TransportOptions) *http.Transport {
 	t := &http.Transport{
 		DialContext:            o.dial,
-		TLSClientConfig:        o.TLS.Clone(), // the transport writes its protocols into it
 		TLSHandshakeTimeout:    connectTimeout,
 		ForceAttemptHTTP2:      true,
 		HTTP2:                  &http.HTTP2Config{SendPingTimeout: 10 * time.Second, PingTimeout: 15 * time.Second},
@@ -118,13 +116,10 @@ type ThirdParty struct {
 	granted, others *Pool
 }
 
-// NewThirdParty returns a transport for the grants of the key `allow`. o must have
-// TLS and Admit.
-func NewThirdParty(o TransportOptions, grants []allowlist.Grant) *ThirdParty {
-	t := &ThirdParty{grants: grants, granted: NewPool(Transport(o))}
-	o.TLS = &tls.Config{MinVersion: o.TLS.MinVersion, RootCAs: o.TLS.RootCAs}
-	t.others = NewPool(Transport(o))
-	return t
+// NewThirdParty returns a transport for the grants of the key `allow`. o must have Admit.
+func NewThirdParty(o TransportOptions, secure certs.Client, grants []allowlist.Grant) *ThirdParty {
+	anonymous := certs.Client{Authorities: secure.Authorities}
+	return &ThirdParty{grants: grants, granted: NewPool(Transport(o), secure), others: NewPool(Transport(o), anonymous)}
 }
 
 // RoundTrip implements [http.RoundTripper].

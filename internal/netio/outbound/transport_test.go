@@ -37,18 +37,18 @@ func TestOnlyGrantedOriginsSeeTheClientCertificate(t *testing.T) {
 	ca := testkit.NewAuthority(t, "ca")
 	node := ca.Issue(t, "node")
 	granted, other, denied := whoAsks(t, ca), whoAsks(t, ca), whoAsks(t, ca)
-	cfg, tlsErr := outbound.TLS{CA: ca.CertFile, Cert: node.CertFile, Key: node.KeyFile, ServerName: "localhost"}.Config(outbound.CAReplace)
+	cfg, tlsErr := outbound.TLS{CA: ca.CertFile, Cert: node.CertFile, Key: node.KeyFile, ServerName: "localhost"}.Load(outbound.CAReplace, nil)
 	grants, allowErr := allowlist.ParseList("allow", []string{granted, denied})
 	if err := errors.Join(tlsErr, allowErr); err != nil {
 		t.Fatal(err)
 	}
 	errDenied := errors.New("not there")
-	client := http.Client{Transport: outbound.NewThirdParty(outbound.TransportOptions{TLS: cfg, Admit: func(_, address string) error {
+	client := http.Client{Transport: outbound.NewThirdParty(outbound.TransportOptions{Admit: func(_, address string) error {
 		if "https://"+address == denied {
 			return errDenied
 		}
 		return nil
-	}}, grants)}
+	}}, cfg, grants)}
 	defer client.CloseIdleConnections()
 	for url, want := range map[string]string{granted: "node@localhost", other: "nobody@"} {
 		resp, err := client.Get(url)

@@ -2,10 +2,12 @@ package kafka
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -63,11 +65,13 @@ func New(o Options, m *feed.Mapper) (*Feed, error) {
 		}
 	}
 	if encrypted {
-		cfg, err := o.TLS.Config()
+		secure, err := o.TLS.Load(nil)
 		if err != nil {
 			return nil, err
 		}
-		f.common = append(f.common, kgo.DialTLSConfig(cfg))
+		f.common = append(f.common, kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: callTimeout}, Config: secure.Config()}).DialContext(ctx, network, host)
+		}))
 	}
 	if o.SASL != "" {
 		f.common = append(f.common, kgo.SASL(f.o.mechanisms()[o.SASL]))

@@ -80,7 +80,7 @@ func (o Options) Validate() error {
 	o = o.withDefaults()
 	_, _, err := o.brokers()
 	errs := []error{err, o.validateTopics(), o.validateLogin()}
-	if _, err := o.TLS.Config(); err != nil {
+	if _, err := o.TLS.Load(nil); err != nil {
 		errs = append(errs, err)
 	}
 	if o.Begin != beginNewest && o.Begin != beginOldest {

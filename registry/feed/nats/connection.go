@@ -14,6 +14,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
 
@@ -32,7 +33,7 @@ type connection struct {
 }
 
 // connect connects to the first server that answers.
-func (o *Options) connect(ctx context.Context) (*connection, error) {
+func (o *Options) connect(ctx context.Context, secure certs.Client) (*connection, error) {
 	c := &connection{}
 	c.ctx, c.cancel = context.WithCancelCause(ctx)
 	dialer := &dialer{ctx: c.ctx}
@@ -52,7 +53,7 @@ func (o *Options) connect(ctx context.Context) (*connection, error) {
 			c.cancel(err)
 		}),
 	}
-	login, err := o.login()
+	login, err := o.login(secure)
 	if err == nil {
 		c.Conn, err = nats.Connect(strings.Join(o.servers(), ","), append(options, login...)...)
 	}
@@ -71,7 +72,7 @@ func (o *Options) connect(ctx context.Context) (*connection, error) {
 }
 
 // login returns the options that prove who edgecache is, and who the server is.
-func (o *Options) login() (list []nats.Option, err error) {
+func (o *Options) login(secure certs.Client) (list []nats.Option, err error) {
 	password, err := o.password().Get()
 	if err != nil {
 		return nil, err
@@ -102,8 +103,7 @@ func (o *Options) login() (list []nats.Option, err error) {
 	if o.TLS == (fetch.TLS{}) {
 		return list, nil // the client encrypts all the same if the server or the address asks for it
 	}
-	settings, err := o.TLS.Config()
-	return append(list, nats.Secure(settings)), err
+	return append(list, nats.Secure(secure.Config())), nil
 }
 
 // close ends the connection.

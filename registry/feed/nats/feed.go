@@ -14,13 +14,15 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/internal/backlog"
 )
 
 // A Feed is a stream of messages, or the part of it that a subject selects.
 type Feed struct {
-	o Options
+	o      Options
+	secure certs.Client
 
 	// at is how far this node has read since it leads. After a failure it goes on
 	// there, wherever the bookmark is by then.
@@ -32,7 +34,11 @@ func New(o Options) (*Feed, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
-	return &Feed{o: o}, nil
+	secure, err := o.TLS.Load(nil)
+	if err != nil {
+		return nil, err
+	}
+	return &Feed{o: o, secure: secure}, nil
 }
 
 // Follow implements [registry.Feed].
@@ -46,7 +52,7 @@ func (f *Feed) follow(ctx context.Context, apply func(registry.Batch) (remember 
 			f.at = place{}
 		}
 	}()
-	c, err := f.o.connect(ctx)
+	c, err := f.o.connect(ctx, f.secure)
 	if err != nil {
 		return err
 	}

@@ -84,7 +84,7 @@ func (o Options) Validate() error {
 			bad("group: %w", err)
 		}
 	}
-	_, tlsErr := o.TLS.Config()
+	_, tlsErr := o.TLS.Load(nil)
 	return errors.Join(append(errs, o.checkLogin(), tlsErr)...)
 }
 

@@ -3,7 +3,6 @@ package login
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/allowlist"
+	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -19,7 +19,7 @@ import (
 type Registry struct {
 	Origins []allowlist.Grant // get the credentials, unless the options name some
 	TLS     outbound.TLS
-	// Connect has the proxy for the servers that issue credentials. The login sets its TLS.
+	// Connect has the proxy for the servers that issue credentials.
 	Connect outbound.TransportOptions
 	Logger  *slog.Logger // nil: discard
 }
@@ -39,9 +39,9 @@ type clients struct {
 	local  *http.Client // for a server on this machine, which no proxy could reach
 }
 
-func newClient(o outbound.TransportOptions) *http.Client {
-	transport := outbound.Transport(o)
-	transport.DisableKeepAlives = true // logins are rare, and each shows the current certificate
+func newClient(o outbound.TransportOptions, secure certs.Client) *http.Client {
+	transport := outbound.NewPool(outbound.Transport(o), secure)
+	transport.DisableKeepAlives = true // logins are rare
 	return &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
 
@@ -66,14 +66,14 @@ func New(o Options, r Registry) (*Login, error) {
 	if len(o.To) > 0 {
 		l.to, _ = allowlist.ParseList("auth.to", o.To) // Validate has read them
 	}
-	r.Connect.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
+	var secure certs.Client
 	if given(o.OAuth2) {
 		l.method, r.TLS.ServerName = o.OAuth2, "" // that is the registry's name
-		if r.Connect.TLS, err = cmp.Or(o.OAuth2.TLS, r.TLS).Config(outbound.CAReplace); err != nil {
+		if secure, err = cmp.Or(o.OAuth2.TLS, r.TLS).Load(outbound.CAReplace, r.Logger); err != nil {
 			return nil, err
 		}
 	}
-	via := clients{remote: newClient(r.Connect), local: newClient(outbound.TransportOptions{TLS: r.Connect.TLS, Admit: AdmitAll})}
+	via := clients{remote: newClient(r.Connect, secure), local: newClient(outbound.TransportOptions{Admit: AdmitAll}, secure)}
 	l.keeper = newKeeper(cmp.Or(r.Logger, slog.New(slog.DiscardHandler)), func(ctx context.Context) (*credential, error) {
 		return l.method.obtain(outbound.WithDials(ctx), via)
 	})

@@ -38,7 +38,7 @@ const (
 )
 
 func (o OAuth2) mistakes(ofRegistry outbound.TLS) []error {
-	_, err := o.TLS.Config(outbound.CAReplace)
+	_, err := o.TLS.Load(outbound.CAReplace, nil)
 	errs := []error{err, checkURL("token_url", o.TokenURL, "https://login.example.com/token")}
 	if o.ClientID == "" {
 		errs = append(errs, errors.New("client_id: missing"))
