@@ -23,8 +23,8 @@ type Negotiation struct {
 	ownURL [1]string // the array of urls, unless there is a second
 	ticket *Ticket   // nil: nothing is known of the request but its name, so no other name fits
 	naming *Options  // those of the ticket
-	hides  bool      // the name has a digest of headers or of a credential
-	named  Fields    // only then: those of the ticket that have a part in it
+	hides  bool      // the name, or its former one, has a digest of headers or of a credential
+	named  Fields    // only then: those of the ticket that may have a part in either
 
 	anyAgent  bool   // see [Negotiation.TakesOtherAgents]
 	strangers string // the name of the stranger's copy if that may answer too, or ""
@@ -85,8 +85,11 @@ func Negotiate(ctx context.Context, name string, o *Options) *Negotiation {
 		return n
 	}
 	n.naming = n.ticket.options
-	if n.hides = IsPrivate(name) || n.naming.First(RoleHashed, n.ticket.fields) != ""; n.hides {
-		n.named = n.naming.AppendNaming(make(Fields, 0, usualNaming), n.ticket.fields)
+	switch fields := n.ticket.fields; {
+	case slices.ContainsFunc(fields, isNewlyHarmless):
+		n.hides, n.named = true, fields
+	case IsPrivate(name) || n.naming.First(RoleHashed, fields) != "":
+		n.hides, n.named = true, n.naming.AppendNaming(make(Fields, 0, usualNaming), fields)
 	}
 	n.anyAgent = n.naming.ContentOfName(name) == ContentIndex
 	if rest, ns := CutNamespace(n.ticket.Target); ns != "" && rest+"#" == "/"+n.shown.url {

@@ -65,7 +65,12 @@ func (o *Options) isAlsoHarmless(f Field) bool {
 	if f.Name == "Accept-Language" {
 		return f.Value == "*" // Node.js sends that by default
 	}
-	return !o.Former && (newlyHarmless[f.Name] || f.Name == "Forwarded" && hasOnlyAddresses(f.Value))
+	return !o.Former && isNewlyHarmless(f)
+}
+
+// isNewlyHarmless reports whether a header has a part only in a former name.
+func isNewlyHarmless(f Field) bool {
+	return newlyHarmless[f.Name] || f.Name == "Forwarded" && hasOnlyAddresses(f.Value)
 }
 
 // appendWithoutAddresses appends a value of Forwarded (RFC 7239) without its pairs for and by. The

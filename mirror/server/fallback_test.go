@@ -115,6 +115,10 @@ func TestEntriesWithFormerNamesAreFound(t *testing.T) {
 				n.expectBody("hello", request, who, "Accept: z/z,a/a", "Forwarded: for=192.0.2.1;proto=https")
 			}
 		}
+		// Only the former names have these headers.
+		n.expectBody("hello", "GET /max-age=1", "X-Transaction-Id: 7")
+		n.expectBody("hello", "GET /max-age=2", "Forwarded: for=192.0.2.1")
+		n.expectBody("hello", "GET /max-age=3", "X-Transaction-Id: 7", "X-Tenant: 1")
 	}
 	n.expect(503, "GET /max-age=0", "Authorization: Bearer 2", "Accept: z/z,a/a", "Forwarded: for=192.0.2.1;proto=https")
 }
