@@ -54,7 +54,6 @@ type Cache struct {
 	derived       *derivedTable
 	walks         walks
 	views         nameViews
-	frozen        frozen
 }
 
 // New returns a cache over the given registries. It starts nothing.

@@ -28,6 +28,7 @@ type core struct {
 	times   timekeeper
 	timers  timers
 	stats   counters
+	frozen  frozen
 
 	ups atomic.Pointer[upstreams]
 

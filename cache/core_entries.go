@@ -94,7 +94,7 @@ func (c *core) awaitsLocked(key registry.Key, held *entry) bool {
 func (c *core) answerGlance(u *upstream, q *registry.Query, e *entry, v freshness.Verdict, f *found) bool {
 	usable := v.Servable() && v.Within(q.MaxAge) && !e.windows.Ended(v.Age)
 	atRest := u.lacksTTL(e) || c.isSpare(u, e, c.now())
-	if !q.OnlyCached || !usable || !atRest {
+	if !q.OnlyCached || !usable || !atRest && !q.Inspect {
 		return false
 	}
 	f.serve(e, v)
@@ -105,6 +105,10 @@ func (c *core) answerGlance(u *upstream, q *registry.Query, e *entry, v freshnes
 // row describes an entry as a lookup would get it. It returns false if the entry may no longer be
 // served.
 func (c *core) row(u *upstream, e *entry, now time.Duration) (registry.EntryRow, bool) {
+	if rec, age := c.frozen.recordOf(u, e.key.Name, now); rec != nil {
+		return registry.EntryRow{Name: e.key.Name, Registry: e.key.Registry, State: "stale", Tier: "memory", Frozen: true,
+			AgeMS: age.Milliseconds(), TTLMS: -age.Milliseconds(), Index: rec.Index, Bytes: rec.Size(), Hits: e.clientHits()}, true
+	}
 	v := c.evaluate(u, e, now)
 	if !v.Servable() || u.lacksBody(e.rec) {
 		return registry.EntryRow{}, false
@@ -175,6 +179,9 @@ func (c *core) voidGhostsLocked(u *upstream) { u.ghostsFrom = c.gens.Next() }
 // wake notes a lookup of an entry that may not be fresh. If that was a spare copy, lookups wait for
 // its confirmation from now on.
 func (c *core) wake(u *upstream, q *registry.Query, e *entry, now time.Duration) {
+	if q.Inspect {
+		return
+	}
 	rested := u.sparesAll() && u.spares(e.key.Name) && !c.inUse(u, e, now)
 	if rested || u.lacksTTL(e) {
 		e.flags.Or(woken)

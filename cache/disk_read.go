@@ -817,6 +817,9 @@ func (p *diskPage) add(u *upstream, s *registry.Stored) bool {
 		return false
 	}
 	e, inMemory := d.wouldFind(u, key, s)
+	if rec, _ := d.frozen.recordOf(u, s.Name, 0); rec != nil {
+		inMemory = true
+	}
 	if _, listed := slices.BinarySearchFunc(p.held, key, compareKeys); e == nil || inMemory && listed {
 		return false
 	}

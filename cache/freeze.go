@@ -69,6 +69,44 @@ func (n *frozenName) record() *registry.Record {
 	return n.rec.Load()
 }
 
+// recordOf returns the frozen record of a name and its age, or nil.
+func (fr *frozen) recordOf(u *upstream, name string, now time.Duration) (rec *registry.Record, age time.Duration) {
+	n := fr.layerOf(u.Name).find(u, name)
+	if rec = n.record(); rec != nil {
+		age = n.age(now)
+	}
+	return rec, age
+}
+
+// entryOrFrozen returns the entry that memory has of a key, a stand-in if the name is only frozen, or nil.
+func (c *core) entryOrFrozen(u *upstream, key registry.Key) *entry {
+	if e := c.mem.peek(key); e != nil {
+		return e
+	}
+	if rec, _ := c.frozen.recordOf(u, key.Name, 0); rec != nil {
+		return &entry{key: key}
+	}
+	return nil
+}
+
+// entriesAndFrozen returns the entries in memory, and stand-ins for the frozen names that have none.
+func (c *core) entriesAndFrozen(yield func(*entry) bool) {
+	for e := range c.mem.all() {
+		if !yield(e) {
+			return
+		}
+	}
+	us := c.ups.Load()
+	for _, u := range us.all {
+		for _, rec := range c.frozen.layerOf(u.Name).covered(us, u, registry.Selector{All: true}) {
+			key := registry.Key{Registry: u.Name, Name: rec.Key.Name}
+			if c.mem.peek(key) == nil && !yield(&entry{key: key}) {
+				return
+			}
+		}
+	}
+}
+
 // ownAgeKey marks the context of a lookup whose MaxAge is the node's, and not the client's.
 type ownAgeKey struct{}
 

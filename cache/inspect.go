@@ -79,7 +79,7 @@ func (c *Cache) Entries(q registry.EntriesQuery) (rows []registry.EntryRow, more
 	now := c.now()
 	us := c.ups.Load()
 	rows = []registry.EntryRow{}
-	keys := c.walks.order(c.mem, q.After == registry.Key{})
+	keys := c.walks.order(&c.core, q.After == registry.Key{})
 	begin := q.After
 	if q.Prefix > begin.Name {
 		begin = registry.Key{Name: q.Prefix}
@@ -90,8 +90,12 @@ func (c *Cache) Entries(q registry.EntriesQuery) (rows []registry.EntryRow, more
 		if !strings.HasPrefix(key.Name, q.Prefix) || q.Limit > 0 && len(rows) > q.Limit {
 			break
 		}
-		u, e := us.byName[key.Registry], c.mem.peek(key)
-		if u == nil || e == nil || q.Registry != "" && q.Registry != u.Name || !after(key, q.After) {
+		u := us.byName[key.Registry]
+		if u == nil || q.Registry != "" && q.Registry != u.Name || !after(key, q.After) {
+			continue
+		}
+		e := c.entryOrFrozen(u, key)
+		if e == nil {
 			continue
 		}
 		if row, ok := c.row(u, e, now); ok && (q.State == "" || q.State == row.State) {
@@ -112,15 +116,15 @@ func (c *Cache) Entries(q registry.EntriesQuery) (rows []registry.EntryRow, more
 
 // order returns the sorted keys of memory. If begins is set, it sorts them
 // anew, and otherwise it returns those from the beginning of the last walk.
-func (w *walks) order(m *memory, begins bool) []registry.Key {
+func (w *walks) order(c *core, begins bool) []registry.Key {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.forget != nil {
 		w.forget.Stop()
 	}
 	if begins || w.keys == nil {
-		w.keys = make([]registry.Key, 0, m.entries())
-		for e := range m.all() {
+		w.keys = make([]registry.Key, 0, c.mem.entries())
+		for e := range c.entriesAndFrozen {
 			w.keys = append(w.keys, e.key)
 		}
 		w.looked.Add(uint64(len(w.keys)))
@@ -155,6 +159,7 @@ func after(k, than registry.Key) bool { return compareKeys(k, than) > 0 }
 type search struct {
 	*core
 	q     registry.EntrySearch
+	inURL []string // the words of q, as they are compared with URLs
 	us    *upstreams
 	began time.Duration
 	found registry.FoundEntries
@@ -171,14 +176,14 @@ type candidate struct {
 // them all. If ctx ends first, it returns what it has found until then.
 func (c *Cache) SearchEntries(ctx context.Context, q registry.EntrySearch) registry.FoundEntries {
 	q.Words = slices.Clone(q.Words)
-	for i, word := range q.Words {
-		q.Words[i] = strings.ToLower(word)
-	}
 	s := &search{core: &c.core, q: q, us: c.ups.Load(), began: c.now()}
+	for i, word := range q.Words {
+		s.q.Words[i], s.inURL = strings.ToLower(word), append(s.inURL, mirror.Searchable(word))
+	}
 	s.found = registry.FoundEntries{Entries: []registry.FoundEntry{}, Complete: true, Bare: q.Bare}
 	defer lowprio.Begin()()
 	lowprio.ForEach(&c.walks.loops, func(yield func(*entry) bool) {
-		for e := range c.mem.all() {
+		for e := range c.entriesAndFrozen {
 			if s.found.Complete = ctx.Err() == nil; !s.found.Complete || !yield(e) {
 				return
 			}
@@ -196,8 +201,8 @@ func (c *Cache) SearchEntries(ctx context.Context, q registry.EntrySearch) regis
 			out.Owner = c.peers.ownerName(u, row.Name)
 		}
 		out.Name = u.shown(row.Name)
-		if s.summarizes(one.e) {
-			out.Summary = summaryOf(one.e.rec)
+		if rec := s.summarized(one.e); rec != nil {
+			out.Summary = summaryOf(rec)
 		}
 		s.found.Entries = append(s.found.Entries, out)
 	}
@@ -206,7 +211,7 @@ func (c *Cache) SearchEntries(ctx context.Context, q registry.EntrySearch) regis
 
 func (s *search) visit(e *entry) {
 	u, q := s.us.byName[e.key.Registry], &s.q
-	if u == nil || !q.Reads.AllowIn(u.Kind, u.Name, e.key.Name) {
+	if u == nil || !q.Reads.AllowEntry(u.Kind, u.Name, e.key.Name) {
 		return
 	}
 	row, ok := s.row(u, e, s.began)
@@ -265,8 +270,8 @@ func (s *search) rankOf(e *entry, row *registry.EntryRow) int64 {
 		}
 		return int64(len(registry.EntryHealths))
 	case "instances":
-		if s.summarizes(e) {
-			return int64(len(e.rec.Instances))
+		if rec := s.summarized(e); rec != nil {
+			return int64(len(rec.Instances))
 		}
 	case "age":
 		return row.AgeMS
@@ -278,28 +283,44 @@ func (s *search) rankOf(e *entry, row *registry.EntryRow) int64 {
 	return 0
 }
 
-// summarizes reports whether the caller gets a summary of an entry. Only for a
+// served returns the record that clients get of an entry. It is nil for an absence, and in a bare search.
+func (s *search) served(e *entry) *registry.Record {
+	if s.q.Bare {
+		return nil
+	}
+	rec, _ := s.frozen.recordOf(s.us.byName[e.key.Registry], e.key.Name, s.began)
+	return cmp.Or(rec, e.rec)
+}
+
+// summarized returns the record of which the caller gets a summary, or nil. Only for a
 // service is it worth telling that there are no instances.
-func (s *search) summarizes(e *entry) bool {
-	return e.rec != nil && !s.q.Bare && (len(e.rec.Instances) > 0 || e.rec.Kind == registry.KindService)
+func (s *search) summarized(e *entry) *registry.Record {
+	if rec := s.served(e); rec != nil && (len(rec.Instances) > 0 || rec.Kind == registry.KindService) {
+		return rec
+	}
+	return nil
 }
 
 // healthOf returns "" for an entry without a summary.
-func (s *search) healthOf(e *entry) string {
-	if !s.summarizes(e) {
-		return ""
+func (s *search) healthOf(e *entry) (health string) {
+	if rec := s.summarized(e); rec != nil {
+		health, _ = healthOf(rec)
 	}
-	health, _ := healthOf(e.rec)
 	return health
 }
 
 func (s *search) hasWords(e *entry) bool {
-	for _, word := range s.q.Words {
+	u := s.us.byName[e.key.Registry]
+	for i, word := range s.q.Words {
 		has := func(text string) bool { return strings.Contains(strings.ToLower(text), word) }
-		if has(s.us.byName[e.key.Registry].shown(e.key.Name)) {
+		if has(u.shown(e.key.Name)) {
 			continue
 		}
-		if e.rec == nil || s.q.Bare || e.rec.Kind == registry.KindResponse || !anyTag(e.rec, has) { // its tags are a header
+		if u.Kind == registry.KindResponse { // its tags are a header, which no search may reveal
+			if url, _ := mirror.URLOf(e.key.Name); !strings.Contains(mirror.Searchable(url), s.inURL[i]) {
+				return false
+			}
+		} else if rec := s.served(e); rec == nil || !anyTag(rec, has) {
 			return false
 		}
 	}

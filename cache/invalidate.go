@@ -131,7 +131,7 @@ func (c *Cache) Matching(selectors []registry.Selector, reads *registry.Reads) i
 	found := map[registry.Key]bool{}
 	for _, s := range selectors {
 		for e := range c.mem.covered(us, s) {
-			if e.rec != nil && reads.Allow(e.key.Registry, e.key.Name) {
+			if e.rec != nil && reads.AllowEntry(e.rec.Kind, e.key.Registry, e.key.Name) {
 				found[e.key] = true
 			}
 		}

@@ -71,6 +71,8 @@ const noticeRing = 65536
 type notices struct {
 	leaves atomic.Pointer[func(ask.News)] // see Cache.Tell
 	hidden func(registryName string) bool // see core.isMirror
+	// operated says that somebody has followed with Subscribe.Authors. Before that, mirrors take no room in the ring.
+	operated atomic.Bool
 
 	run uint64 // distinguishes the tokens of this process from those of others
 
@@ -103,6 +105,9 @@ func (c *Cache) Notices(to registry.Subscribe) registry.Notices {
 	ns.mu.Lock()
 	defer ns.mu.Unlock()
 	ns.kept = true
+	if to.Authors {
+		ns.operated.Store(true)
+	}
 	ns.readers[r] = struct{}{}
 	r.next = ns.seq
 	run, seq, ok := strings.Cut(to.Resume, "-")
@@ -131,7 +136,8 @@ func (ns *notices) add(n registry.Notice) {
 	if n.Mode == registry.ModeNone {
 		ns.tellLeaves(ask.News{Key: n.Selector.Key})
 	}
-	if ns.hidden(n.Selector.Key.Registry) {
+	n.OfMirror = ns.hidden(n.Selector.Key.Registry)
+	if n.OfMirror && (n.Mode == registry.ModeNone || !ns.operated.Load()) {
 		return
 	}
 	ns.mu.Lock()
@@ -149,7 +155,9 @@ func (ns *notices) add(n registry.Notice) {
 	}
 	ns.seq++
 	for r := range ns.readers {
-		r.signal()
+		if r.to.Authors || !n.OfMirror {
+			r.signal()
+		}
 	}
 }
 
@@ -202,7 +210,7 @@ func (r *noticeReader) Take(buf []registry.Notice) (taken []registry.Notice, tok
 	}
 	for ; r.next < ns.seq; r.next++ {
 		n := ns.ring[r.next%noticeRing]
-		if !r.concerns(us, n.Selector) {
+		if !r.concerns(us, &n) {
 			continue
 		}
 		if !r.to.Authors {
@@ -221,10 +229,14 @@ func (r *noticeReader) Take(buf []registry.Notice) (taken []registry.Notice, tok
 	return buf, fmt.Sprintf("%x-%d", ns.run, ns.seq), reset
 }
 
-// concerns reports whether the client may hold something that s covers.
-func (r *noticeReader) concerns(us *upstreams, s registry.Selector) bool {
+// concerns reports whether the client may hold something that n covers.
+func (r *noticeReader) concerns(us *upstreams, n *registry.Notice) bool {
+	s := n.Selector
 	if !r.mayHold(s) {
 		return false
+	}
+	if n.OfMirror {
+		return r.to.Authors && (r.to.Registry == "" || r.to.Registry == s.Key.Registry)
 	}
 	from := us.byName[s.Key.Registry]
 	if from != nil && from.closedTo(r.to.Kind) {

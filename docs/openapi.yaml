@@ -480,7 +480,7 @@ paths:
           schema: {type: string, enum: [record, names], default: record}
         - name: authors
           in: query
-          description: With `view=names` on the admin port, the notice of an invalidation says who made it.
+          description: With `view=names` on the admin port, the notice of an invalidation says who made it, and the invalidations of mirrors come too.
           schema: {type: boolean, default: false}
         - name: Last-Event-ID
           in: header
@@ -1503,7 +1503,7 @@ paths:
       tags: [inspect]
       operationId: entries
       summary: What is cached, by name and then registry
-      description: The name of a mirror's response is its URL without the first slash, so `prefix=r/` finds `/r/1`.
+      description: For a mirror, `prefix` is the beginning of a URL, with or without its first slash.
       security: *read_security
       parameters:
         - name: registry
@@ -1512,6 +1512,10 @@ paths:
           schema: {type: string}
           example: consul
         - *prefix
+        - name: url
+          in: query
+          description: In place of `prefix`, the responses that an invalidation of this URL covers.
+          schema: {type: string}
         - name: state
           in: query
           description: Only entries in this state.
@@ -1547,7 +1551,7 @@ paths:
       parameters:
         - name: q
           in: query
-          description: Up to 8 words. Each must be a part of the name or of a tag, in any case.
+          description: Up to 8 words. Each must be a part of the name, of the URL or of a tag, in any case.
           schema: {type: string}
           example: web
         - name: registry
@@ -2367,7 +2371,7 @@ components:
     cache_control:
       name: Cache-Control
       in: header
-      description: "`max-age=n` works as `max_age`, and `no-cache` as `max_age=0s`. Beside `max_age`, the lower age counts. With `only-if-cached`, the node asks no registry."
+      description: "`max-age=n` works as `max_age`, and `no-cache` as `max_age=0s`. Beside `max_age`, the lower age counts. With `only-if-cached`, the node asks no registry. On the admin port, `edgecache-inspect` also keeps the lookup from counting as a use."
       schema: {type: string}
       example: no-cache
     if_none_match:
@@ -3015,6 +3019,7 @@ components:
       additionalProperties: false
       properties:
         name: {type: string}
+        url: {type: string, description: "With `authors=true`: a URL of a mirror."}
         prefix: {type: string}
         tag: {type: string}
         registry: {type: string, description: Left out if all registries are concerned.}
@@ -3114,6 +3119,18 @@ components:
         refused: {type: string, description: "On a leaf: why the invalidation does not reach the members."}
         matched: {type: integer, minimum: 0, description: "With `Prefer: count`: the records in this node's memory that the invalidation covered, among those that the token may read. Absent if a prefix ends within a secret in a mirror's URL."}
         waited_for: {type: string, description: "With `wait=fleet`: what the call has waited for, if that took more than a second."}
+        advice: {type: string, description: "While no majority has the invalidation: what to do."}
+        hint:
+          type: object
+          description: "If `matched` is 0: what may have been meant."
+          required: [text]
+          additionalProperties: false
+          properties:
+            text: {type: string}
+            instead:
+              type: object
+              additionalProperties: false
+              properties: {name: {type: string}, url: {type: string}, prefix: {type: string}, registry: {type: string}, all: {type: boolean}}
       example: {id: 9f2c/14/8812, members: 5, confirmed: [edge-1, edge-2], fenced: [], pending: [edge-3], elapsed_ms: 3.2}
     Report:
       type: object
@@ -3978,8 +3995,12 @@ components:
               index: {type: integer, minimum: 0}
               bytes: {type: integer, minimum: 0}
               hits: {type: integer, minimum: 0}
+              frozen: &entry_frozen {type: boolean, description: The row describes the record of a freeze.}
+              url: &entry_url {type: string, description: "Of a mirror's response, without its secrets. An invalidation takes it in `urls`."}
+              variant: &entry_variant {type: string, description: What else the name of a response has of the request.}
               account: {$ref: "#/components/schemas/Account"}
         cursor: {type: string, description: For the next page. The last page has none.}
+        hint: {type: string, description: "With `url`: the handlers that answer it."}
     FoundEntries:
       type: object
       required: [entries, matching, total, complete]
@@ -4001,6 +4022,9 @@ components:
               index: {type: integer, minimum: 0}
               bytes: {type: integer, minimum: 0}
               hits: {type: integer, minimum: 0}
+              frozen: *entry_frozen
+              url: *entry_url
+              variant: *entry_variant
               owner: {type: string, description: The member that fetches and watches the name for the others.}
               summary:
                 type: object

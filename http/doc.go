@@ -83,7 +83,7 @@
 //	reader.go, reader_*.go, filters.go, verdicts.go    applies filters and a token's rules to answers
 //	meter.go, judgement.go, turns.go                   the time limit of filter expressions and other long work
 //	faces*.go, forward.go, views.go                    the frontends for other protocols
-//	invalidate.go, refresh.go, selectors*.go           invalidation and refresh, their timeouts and selectors
+//	invalidate*.go, refresh.go, selectors*.go          invalidation and refresh, their timeouts, selectors and hints
 //	health.go                                          /healthz and /readyz
 //	inspect*.go, explanation*.go, coverage.go          status, entries, explanations, the outage forecast
 //	stats.go, outcome.go, history.go                   counts of requests

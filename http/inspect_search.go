@@ -47,7 +47,11 @@ func (s *Server) searchEntries(c *call) error {
 	}
 	ctx, cancel := context.WithTimeout(s.base, entrySearchTime)
 	defer cancel()
-	return writeJSON(c, fasthttp.StatusOK, s.reader.searchEntries(ctx, q, c))
+	found := s.reader.searchEntries(ctx, q, c)
+	for i := range found.Entries {
+		s.addURL(&found.Entries[i].EntryRow)
+	}
+	return writeJSON(c, fasthttp.StatusOK, found)
 }
 
 func (r reader) searchEntries(ctx context.Context, q registry.EntrySearch, by caller) registry.FoundEntries {

@@ -82,7 +82,10 @@ func (s *Server) invalidate(c *call) error {
 	} else {
 		confirmation, err = s.deps.Control.Await(wait, inv.ID(), b.Wait)
 	}
-	if confirmation.Matched = matched; err == nil {
+	if confirmation.Matched = matched; matched != nil && *matched == 0 {
+		confirmation.Hint = s.hintAtNoMatch(c, &b)
+	}
+	if err == nil {
 		return s.confirm(c, fasthttp.StatusOK, confirmation)
 	}
 	if !timedOut(err) {
@@ -162,6 +165,9 @@ func (s *Server) invalidation(c *call) error {
 
 func (s *Server) confirm(c *call, status int, conf registry.Confirmation) error {
 	conf.Confirmed, conf.Fenced, conf.Pending = orEmpty(conf.Confirmed), orEmpty(conf.Fenced), orEmpty(conf.Pending)
+	if len(conf.Pending) > 0 || status == fasthttp.StatusAccepted {
+		conf.Advice = conf.WithoutMajority()
+	}
 	return writeJSON(c, status, conf)
 }
 

@@ -50,7 +50,7 @@ func (c *call) notePassed(passed traffic.Request, relayed bool) {
 // isOfClient reports whether the request is for data, and not one of operators or probes.
 func (c *call) isOfClient() bool {
 	if c.port == c.port.server.admin {
-		return c.class == classLookup || c.class == classBatch || c.class == classWrite
+		return c.class == classLookup && !c.inspects() || c.class == classBatch || c.class == classWrite
 	}
 	return c.class != classHealth
 }
@@ -82,7 +82,7 @@ func (c *call) settle() {
 		r.Note(traffic.Stale, cmp.Or(r.Source, c.lack.Source), r.Name)
 	}
 	r.Writes = r.Writes || c.class == classWrite
-	r.Warms = c.seen&seenCacheControl != 0 && strings.Contains(asString(c.ctx.Request.Header.Peek(headerCacheControl)), headers.Warming)
+	r.Warms = c.hasDirective(headers.Warming)
 	r.Settle(status)
 	if r.Source != "" {
 		return

@@ -302,5 +302,18 @@ func (c *call) applyCacheControl(q *registry.Query) error {
 		q.MaxAge = cc.MaxAge.Value
 	}
 	q.OnlyCached = q.OnlyCached || cc.OnlyIfCached
+	if c.inspects() {
+		q.OnlyCached, q.Aside, q.Inspect = true, true, true
+	}
 	return nil
+}
+
+// inspects reports whether an operator only looks at what the node holds.
+func (c *call) inspects() bool {
+	return c.port == c.port.server.admin && c.class == classLookup && c.hasDirective(headers.Inspecting)
+}
+
+// hasDirective reports whether the request has one of edgecache's own directives of Cache-Control.
+func (c *call) hasDirective(name string) bool {
+	return c.seen&seenCacheControl != 0 && strings.Contains(asString(c.ctx.Request.Header.Peek(headerCacheControl)), name)
 }

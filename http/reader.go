@@ -114,7 +114,7 @@ func (r reader) subscribe(to registry.Subscribe, by caller) registry.Subscriptio
 func (r reader) kindOf(name string) registry.Kind { return r.control.KindOf(name) }
 
 func (r reader) allows(may *registry.Reads, in, name string) bool {
-	return may.AllowIn(r.kindOf(in), in, name)
+	return may.AllowEntry(r.kindOf(in), in, name)
 }
 
 func (r reader) notices(to registry.Subscribe, by caller) registry.Notices {

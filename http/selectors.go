@@ -49,7 +49,9 @@ func appendKey(into *[]registry.Key, anyKey bool) fieldDecoder {
 		if err != nil {
 			return err
 		}
-		if k.Name, err = nameOf(k.Name, anyKey); err != nil {
+		if k.Name, err = nameOf(k.Name, anyKey); err != nil && isURL(k.Name) {
+			return &bodyError{joinPath(path, "name"), fmt.Sprintf("%v; for the response of a mirror, %s", err, urlsExpected(k.Name))}
+		} else if err != nil {
 			return &bodyError{joinPath(path, "name"), err.Error()}
 		}
 		*into = append(*into, k)

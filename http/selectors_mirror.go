@@ -24,13 +24,23 @@ func (s *Server) endsInSecret(of registry.Selector) bool {
 	return slices.ContainsFunc(s.mirrors(), func(name string) bool { return of.Key.Registry == "" || of.Key.Registry == name })
 }
 
+// isURL reports whether a text is a whole URL, or begins with a path.
+func isURL(text string) bool { return strings.HasPrefix(mirror.TargetOf(text), "/") }
+
+// rooted returns the target of a URL that may lack its first slash.
+func rooted(text string) string { return "/" + strings.TrimPrefix(mirror.TargetOf(text), "/") }
+
+func urlsExpected(name string) string {
+	return fmt.Sprintf("urls (--url) expected, like %q", rooted(name))
+}
+
 // takeURLs returns the selectors for the body's URLs, and for its prefixes of URLs, which
 // it takes out of the body. No name of a service looks like these. They count in the body's
 // registry or, without one, in each mirror.
 func (b *selectorBody) takeURLs(mirrors []string) (list []registry.Selector, err error) {
 	for i, k := range b.Services {
 		if in := slices.Contains(mirrors, k.Registry) || k.Registry == "" && slices.Contains(mirrors, b.Registry); in && !strings.Contains(k.Name, "#") {
-			return nil, &bodyError{fmt.Sprintf("services[%d].name", i), fmt.Sprintf("a mirror has no services; urls (--url) expected, like %q", "/"+k.Name)}
+			return nil, &bodyError{fmt.Sprintf("services[%d].name", i), "a mirror has no services; " + urlsExpected(k.Name)}
 		}
 	}
 	if b.Registry != "" {
@@ -59,7 +69,7 @@ func (b *selectorBody) takeURLs(mirrors []string) (list []registry.Selector, err
 	}
 	var others []string
 	for i, text := range b.Prefixes {
-		if strings.HasPrefix(mirror.TargetOf(text), "/") {
+		if isURL(text) {
 			add("prefixes", i, strings.TrimSuffix(text, "*"), mirror.PrefixSelector)
 		} else {
 			others = append(others, text)

@@ -1,13 +1,16 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -135,9 +138,21 @@ func appendNotice(dst []byte, n *registry.Notice) []byte {
 			dst = registry.AppendString(append(append(append(dst, `,"`...), name...), `":`...), value)
 		}
 	}
-	field("name", n.Selector.Key.Name)
-	field("prefix", n.Selector.Prefix)
-	field("tag", n.Selector.Tag)
+	switch name := cmp.Or(n.Selector.Key.Name, n.Selector.Prefix); {
+	case !n.OfMirror:
+		field("name", n.Selector.Key.Name)
+		field("prefix", n.Selector.Prefix)
+		field("tag", n.Selector.Tag)
+	case name == "":
+		field("tag", mirror.ShownTag(n.Selector.Tag))
+	default:
+		url, _ := mirror.URLOf(name)
+		if n.Selector.ByKey() || strings.Contains(name, "#") {
+			field("url", url)
+		} else {
+			field("prefix", url)
+		}
+	}
 	field("registry", n.Selector.Key.Registry)
 	if n.Mode != registry.ModeNone {
 		field("mode", n.Mode.String())

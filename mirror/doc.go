@@ -76,6 +76,7 @@
 //	accept.go, selection.go, negotiation.go     Accept and Vary: which variant fits a request
 //	cookies.go, rewrite.go                      the cookies and query parameters that count; what a rule rewrites
 //	target.go, spelling.go, abbreviation.go     refused URLs, normal forms, names that are too long
+//	url.go                                      the URL of a name for operators, and the names of a URL
 //	record.go                                   a response as a record; which statuses count as an outage (IsFailure)
 //	head.go, body.go, coding.go, content.go     its head, large body and gzip; reads with a body
 //	gzip.go                                     finds gzip that was cut short

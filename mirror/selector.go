@@ -36,8 +36,12 @@ func PrefixSelector(registryName, prefix string) (registry.Selector, error) {
 }
 
 // PurgeSelector returns the selector for a target that a person has written: a prefix if
-// it ends with *, and otherwise one URL.
+// it ends with *, and otherwise one URL. Of a URL from [URLOf] that hides a part,
+// it is the prefix before that part.
 func PurgeSelector(registryName, target string) (registry.Selector, error) {
+	if prefix, _, ok := strings.Cut(target, hidden); ok {
+		return PrefixSelector(registryName, prefix)
+	}
 	if prefix, ok := strings.CutSuffix(target, "*"); ok {
 		return PrefixSelector(registryName, prefix)
 	}

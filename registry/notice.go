@@ -7,6 +7,7 @@ type Notice struct {
 	Mode     Mode    // of an invalidation; ModeNone: the node saw a change in a registry
 	Index    uint64  // of the new answer for a single name; 0: the node does not have it
 	By       *Author // of an invalidation, if Subscribe.Authors is set
+	OfMirror bool    // an invalidation of responses, of which only those hear who set Subscribe.Authors
 }
 
 // An Author is who made an invalidation, as far as a node knows that.

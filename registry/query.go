@@ -19,6 +19,7 @@ type Query struct {
 	OnlyMemory bool          // with OnlyCached: a mirror does not wait for its disk either
 	Private    bool          // the name stands for a credential that the context carries; no other lookup fetches such a name, and no other node gets its record
 	Aside      bool          // the lookup is one of many for one request, and is not counted
+	Inspect    bool          // with OnlyCached and Aside: an operator looks at the entry, which is no use of it
 	Tentative  bool          // the caller will look up again unless the answer is fresh or an absence, and only such an answer is counted
 	Unfrozen   bool          // the answer is the registry's, also during a [Freeze]
 	Timeout    time.Duration // for all fetches of this lookup together; 0: only ctx bounds them

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 )
@@ -82,6 +83,26 @@ func (r *Reads) AllowIn(kind Kind, registry, name string) bool {
 		return r.AllowKey(registry, name)
 	}
 	return r.Allow(registry, name)
+}
+
+// AllowEntry is [Reads.AllowIn] for the name of an entry. That of a response has more than its path.
+func (r *Reads) AllowEntry(kind Kind, registry, name string) bool {
+	if r != nil && kind == KindResponse {
+		name, _ = PathOfName(name)
+	}
+	return r.AllowIn(kind, registry, name)
+}
+
+// PathOfName returns the path in the name of a response as rules see it. Of a prefix of names,
+// whole says whether the path ends within it.
+func PathOfName(name string) (path string, whole bool) {
+	if end := strings.IndexAny(name, "?#"); end >= 0 {
+		name, whole = name[:end], true
+	}
+	if decoded, err := url.PathUnescape(name); err == nil {
+		name = decoded
+	}
+	return name, whole
 }
 
 // ReachIn is [Reads.ReachKeys] for a closed kind, and [Reads.Reach] for all others.

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"fmt"
 	"slices"
 	"time"
 )
@@ -56,6 +57,23 @@ type Confirmation struct {
 	Refused   string   `json:"refused,omitempty"`    // on a leaf: why the invalidation does not reach the members
 	Matched   *int     `json:"matched,omitempty"`    // if asked for: the records in this node's memory that it covered
 	WaitedFor string   `json:"waited_for,omitempty"` // with wait=fleet: what took more than a second
+	Hint      *Hint    `json:"hint,omitempty"`       // if Matched is 0: what may have been meant
+	Advice    string   `json:"advice,omitempty"`     // see [Confirmation.WithoutMajority]
+}
+
+// A Hint says why a selector may have matched nothing.
+type Hint struct {
+	Text    string     `json:"text"`
+	Instead Suggestion `json:"instead,omitzero"`
+}
+
+// A Suggestion is a selector as a person writes it. Registry narrows the other fields, or stands alone.
+type Suggestion struct {
+	Name     string `json:"name,omitempty"`
+	URL      string `json:"url,omitempty"`
+	Prefix   string `json:"prefix,omitempty"`
+	Registry string `json:"registry,omitempty"`
+	All      bool   `json:"all,omitempty"`
 }
 
 // These stand in [Confirmation.Pending] for nodes whose names are not known.
@@ -68,6 +86,23 @@ const (
 func (c Confirmation) WithoutLeaves() Confirmation {
 	c.Pending = append(slices.Clip(c.Pending), PendingLeaves)
 	return c
+}
+
+// WithoutMajority says what to do while no majority of the members has the invalidation. Once one has, it returns "".
+func (c Confirmation) WithoutMajority() string {
+	switch {
+	case slices.Contains(c.Pending, PendingMembers):
+		return "this leaf repeats it until a majority of the members has it: edgecache status shows whether it has a parent"
+	case c.Members == 0:
+		return "this node is not a member yet: edgecache status shows what it waits for"
+	case len(c.Confirmed) > c.Members/2:
+		return ""
+	}
+	members := fmt.Sprint(c.Members, " members")
+	if c.Members == 1 {
+		members = "1 member"
+	}
+	return "no majority of the " + members + " confirmed it: start those that are down, or remove members that are gone for good with edgecache forget"
 }
 
 // A Report has the result of a load or refresh for each service.
@@ -110,6 +145,10 @@ type EntryRow struct {
 	Index    uint64 `json:"index"`
 	Bytes    int    `json:"bytes"`
 	Hits     uint64 `json:"hits"` // lookups that it has answered without a fetch
+
+	Frozen  bool   `json:"frozen,omitempty"`  // the row describes the record of a freeze, which clients get
+	URL     string `json:"url,omitempty"`     // of a mirror's response, without its secrets
+	Variant string `json:"variant,omitempty"` // what else the name of a response has of the request
 
 	Account *Account `json:"account,omitempty"` // only on request, and only of an entry in memory
 }

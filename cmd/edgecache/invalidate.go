@@ -85,12 +85,9 @@ func invalidateCommand(g *cli.Globals) *cobra.Command {
 					Mode: mode, Wait: registry.Level(wait), Timeout: timeout, Count: true,
 				})
 				if err != nil {
-					note(g, hintAtSyntax(sel))
 					return err
 				}
-				if done.Matched != nil && *done.Matched == 0 {
-					defer func() { note(g, hintAtNoMatch(cmd.Context(), c, sel)) }()
-				}
+				defer note(g, hintText(done.Hint))
 				unawaited := registry.Level(wait) == registry.LevelLocal && g.Output != "json" && mayHaveOtherMembers(cmd.Context(), c, done)
 				return printConfirmation(g, done, unawaited)
 			})
@@ -116,20 +113,16 @@ func mayHaveOtherMembers(ctx context.Context, c *client.Client, done client.Conf
 // whatWouldHelp returns advice for an invalidation that some members did not
 // confirm.
 func whatWouldHelp(c client.Confirmation) string {
-	switch {
-	case slices.Contains(c.Pending, registry.PendingMembers):
-		return "this leaf repeats it until a majority of the members has it: edgecache status shows whether it has a parent"
-	case c.Members == 0:
-		return "this node is not a member yet: edgecache status shows what it waits for"
-	case len(c.Confirmed) > c.Members/2 && slices.Contains(c.Pending, registry.PendingLeaves):
+	switch advice := c.WithoutMajority(); {
+	case advice != "":
+		return advice
+	case slices.Contains(c.Pending, registry.PendingLeaves):
 		return "leaves that are cut off stay synced for gossip.lease after a majority has confirmed: leave out --timeout to wait so long"
-	case len(c.Confirmed) > c.Members/2 && c.ElapsedMS >= 5900: // new nodes confirm too, but make no majority
+	case c.ElapsedMS >= 5900: // new nodes confirm too, but make no majority
 		return "a majority of the members may be missing: edgecache status says so, and what to do"
-	case len(c.Confirmed) > c.Members/2:
-		return "nodes wait for a member that does not answer up to 4 s after a majority has confirmed: use --timeout 6s or more, " +
-			"or remove members that are gone for good with edgecache forget; edgecache status says if a majority is missing"
 	}
-	return fmt.Sprintf("no majority of the %s confirmed it: start those that are down, or remove members that are gone for good with edgecache forget", term.Plural(c.Members, "member"))
+	return "nodes wait for a member that does not answer up to 4 s after a majority has confirmed: use --timeout 6s or more, " +
+		"or remove members that are gone for good with edgecache forget; edgecache status says if a majority is missing"
 }
 
 // printConfirmation prints who has confirmed. unawaited says that there may be members which c does not count.

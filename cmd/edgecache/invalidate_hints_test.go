@@ -1,34 +1,57 @@
 package main
 
 import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
+	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/node/config"
 )
 
 func TestSelectorsThatMatchNothingGetAHint(t *testing.T) {
-	node := newFakeNode(t, map[string]fakeAnswer{
-		"POST /v1/invalidate": {200, `{"id":"a","members":1,"confirmed":["a"],"matched":0}`},
-		"GET /v1/registries":  {200, `{"registries":[{"name":"consul"}]}`},
-		"GET /v1/services":    {200, `{"services":[{"name":"web2","registry":"consul"}]}`},
-		"GET /v1/entries":     {200, `{"entries":[{"name":"r/1?page=2#","registry":"api"},{"name":"web","registry":"consul"}]}`},
-	})
+	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Cache-Control", "max-age=3600") }))
+	t.Cleanup(origin.Close)
+	services, listen := filepath.Join(t.TempDir(), "services.yaml"), testkit.Address(t)
+	testkit.WriteFile(t, services, "services: [{name: web, instances: [{address: 10.0.0.1, port: 80}]}, {name: web2, instances: [{address: 10.0.0.2, port: 80}]}]")
+	admin := runNode(t, twoPorts+fmt.Sprintf(`registries:
+  - {name: apps, type: file, path: %q, watch: false, warm: watched}
+  - {name: api, type: http, address: %q, listen: %q}
+`, services, origin.URL, listen), func(c *config.Config) { c.Node.DataDir = "" })
+	expectRun(t, cli.ExitDone, "10.0.0.1", "get", "web", "--address", admin)
+	res, err := origin.Client().Get("http://" + listen + "/r/1?page=2")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, _ = io.Copy(io.Discard, res.Body)
+	res.Body.Close()
 	for args, want := range map[string]string{
-		"web,db":         "spaces, not commas",
-		"all":            "--all selects everything",
-		"consul":         "--registry consul selects all of it",
-		"consul/web":     "give web --registry consul",
-		"wbe":            "did you mean web?",
-		"--url /r/1":     "--prefix '/r/1?' selects",
-		"--url /r/1?a=b": "",
-		"web":            "",
-		"web2":           "",
-		"team/billing":   "",
+		"web,db":               "a comma does not separate names",
+		"all":                  "did you mean --all?",
+		"* --registry apps":    "did you mean --registry apps --all?",
+		"apps":                 "did you mean --registry apps?",
+		"apps/web":             "did you mean web --registry apps?",
+		"wbe":                  "did you mean web?",
+		"wbe --registry apps":  "did you mean web --registry apps?",
+		"--url /r/1":           "did you mean --prefix '/r/1?'?",
+		"--url /r/1?a=b":       "",
+		"web":                  "",
+		"web2 --registry apps": "",
+		"team/billing":         "",
 	} {
-		code, _, errs := command(t, node.URL, strings.Fields("invalidate "+args)...)
+		code, _, errs := command(t, admin, strings.Fields("invalidate "+args)...)
 		if code != cli.ExitDone || !strings.Contains(errs, want) || want == "" && errs != "" {
 			t.Errorf("%s = %d, %q; want %q", args, code, errs, want)
+		}
+	}
+	for _, args := range []string{"/price", "/price --registry api", "http://mirror.example/price"} {
+		if code, _, errs := command(t, admin, strings.Fields("invalidate "+args)...); code == cli.ExitDone || !strings.Contains(errs, `(--url) expected, like "/price"`) {
+			t.Errorf("%s = %d, %q", args, code, errs)
 		}
 	}
 }

@@ -123,7 +123,7 @@ func TestCommandsAgainstARealNode(t *testing.T) {
 		{[]string{"invalidate", "web", "--wait", "all"}, 0, []string{"confirmed by 1 of 1 member", "matched 1 in this node's memory"}},
 		{[]string{"invalidate", "web", "--tag", "frontend", "--prefix", "we", "--mode", "soft"}, 0, []string{"matched 1 in"}},
 		{[]string{"invalidate", "absent"}, 0, []string{"matched 0 in"}},
-		{[]string{"invalidate", "we*"}, 0, []string{"matched 0 in", "* is no wildcard here; --prefix we selects"}},
+		{[]string{"invalidate", "we*"}, 0, []string{"matched 0 in", "* is no wildcard here; did you mean --prefix we?"}},
 		{[]string{"invalidate", "/things"}, 1, []string{"--url /things"}},
 		{[]string{"invalidate", "--tag", "frontend", "--mode", "soft", "-o", "json"}, 0, []string{`"confirmed": [`, `"done": true`}},
 		{[]string{"invalidate", "--all", "--registry", "none"}, 1, []string{"400 bad-request", "none"}},

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -13,7 +11,6 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli"
 	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/mirror"
-	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -43,15 +40,8 @@ func responsesOf(ctx context.Context, c *client.Client, mirrors []string, q clie
 	return rows, nil
 }
 
-// urlOf returns the URL in the name of a response, and what else the name has of the request.
-func urlOf(name string) (url, variant string) {
-	path, variant, _ := strings.Cut(name, "#")
-	return "/" + path, variant
-}
-
 // listURLs prints the responses whose URLs begin with a prefix.
 func listURLs(g *cli.Globals, ctx context.Context, c *client.Client, mirrors []string, prefix string) error {
-	prefix = strings.TrimPrefix(mirror.Encoded(mirror.TargetOf(prefix)), "/")
 	rows, err := responsesOf(ctx, c, mirrors, client.EntriesQuery{Prefix: prefix, Limit: 1000})
 	if err != nil {
 		return err
@@ -61,7 +51,7 @@ func listURLs(g *cli.Globals, ctx context.Context, c *client.Client, mirrors []s
 	}
 	t := term.NewTable("URL", "MIRROR", "STATE", "AGE", "HITS", "VARIANT")
 	for _, row := range rows {
-		url, variant := urlOf(row.Name)
+		url, variant := mirror.URLOf(row.Name)
 		t.Row(url, row.Registry, row.State, spanText(row.AgeMS), strconv.FormatUint(row.Hits, 10), variant)
 	}
 	if err := t.Print(g.Stdout); err != nil {
@@ -74,16 +64,7 @@ func listURLs(g *cli.Globals, ctx context.Context, c *client.Client, mirrors []s
 // explainURL prints why each variant of a URL is fresh or stale. It asks no origin, because a
 // URL may work only once.
 func explainURL(g *cli.Globals, ctx context.Context, c *client.Client, mirrors []string, target string) error {
-	of, err := mirror.URLSelector("", target)
-	if err != nil {
-		return fmt.Errorf("%s: %w", mirror.Shown(target), err)
-	}
-	rows, err := responsesOf(ctx, c, mirrors, client.EntriesQuery{Prefix: of.Prefix, Explain: true})
-	if other := mirror.OtherPrefix(of.Prefix); err == nil && other != of.Prefix { // its name may have a digest
-		var more []registry.EntryRow
-		more, err = responsesOf(ctx, c, mirrors, client.EntriesQuery{Prefix: other, Explain: true})
-		rows = append(rows, more...)
-	}
+	rows, err := responsesOf(ctx, c, mirrors, client.EntriesQuery{URL: target, Explain: true})
 	if err != nil {
 		return err
 	}
@@ -92,7 +73,7 @@ func explainURL(g *cli.Globals, ctx context.Context, c *client.Client, mirrors [
 	}
 	var lines []string
 	for _, row := range rows {
-		url, variant := urlOf(row.Name)
+		url, variant := mirror.URLOf(row.Name)
 		lines = append(lines, "", strings.TrimSpace(url+"  "+row.State+", age "+spanText(row.AgeMS)+"  "+variant))
 		if row.Account == nil {
 			lines = append(lines, row.Registry+": on "+row.Tier)
@@ -103,7 +84,8 @@ func explainURL(g *cli.Globals, ctx context.Context, c *client.Client, mirrors [
 			lines = append(lines, accountLines(row.Account)...)
 		}
 	}
-	if hint := hintAtHandler(ctx, c, mirrors, target); len(rows) == 0 {
+	plugins, _ := c.Plugins(ctx) // a token that may not list them gets no hint
+	if hint := mirror.HintAtHandlers(plugins, mirrors, target); len(rows) == 0 {
 		lines = []string{"", mirror.Shown(target) + "  not stored", cmp.Or(hint,
 			"Nobody has asked this node for it, it was evicted or invalidated with --mode hard, its body is still arriving, or its requests bypass the cache: edgecache status says why. If a rule drops or sorts parameters, write them as edgecache list does.")}
 	} else if hint != "" {
@@ -113,25 +95,4 @@ func explainURL(g *cli.Globals, ctx context.Context, c *client.Client, mirrors [
 		fmt.Fprintln(g.Stdout, term.Clean(line))
 	}
 	return nil
-}
-
-// hintAtHandler names the handlers that answer a URL on one of some mirrors, because clients then
-// may not get the entry of that URL. A token that may not list the plugins gets no hint.
-func hintAtHandler(ctx context.Context, c *client.Client, mirrors []string, target string) string {
-	parsed, err := url.ParseRequestURI(mirror.Encoded(mirror.TargetOf(target)))
-	if err != nil {
-		return ""
-	}
-	var names []string
-	plugins, _ := c.Plugins(ctx)
-	for _, p := range plugins {
-		ofMirror := slices.ContainsFunc(mirrors, func(name string) bool { return registry.MatchAny(p.Registries, name) })
-		if p.Kind == guest.KindHandler && ofMirror && registry.MatchAnyPath(p.Services, strings.TrimLeft(parsed.Path, "/")) {
-			names = append(names, p.Name)
-		}
-	}
-	if len(names) > 0 {
-		return "a handler answers this URL (" + strings.Join(names, ", ") + "); its result depends on the URLs that it fetches, so explain or invalidate those"
-	}
-	return ""
 }

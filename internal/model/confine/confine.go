@@ -4,7 +4,6 @@ package confine
 import (
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
@@ -72,13 +71,8 @@ func nameIn(s registry.Selector, kind registry.Kind) (name string, exact bool) {
 	if kind != registry.KindResponse {
 		return name, exact
 	}
-	if end := strings.IndexAny(name, "?#"); end >= 0 { // the rules of a mirror are about the path
-		name, exact = name[:end], true
-	}
-	if decoded, err := url.PathUnescape(name); err == nil {
-		name = decoded
-	}
-	return name, exact
+	name, whole := registry.PathOfName(name)
+	return name, exact || whole
 }
 
 // narrowed is [within] for the names that begin with a prefix, under rules with these patterns.

@@ -48,6 +48,9 @@ type CacheControl struct {
 // Other caches and origins ignore it, and it changes no cache key.
 const Warming = "edgecache-warm"
 
+// Inspecting is the directive by which a lookup on the admin port says that it is no client's.
+const Inspecting = "edgecache-inspect"
+
 // A Delta is the argument of a directive that takes seconds.
 type Delta struct {
 	Value   time.Duration
