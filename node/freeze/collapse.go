@@ -76,7 +76,7 @@ func (k *Keeper) Faults() (faults []fault.Fault) {
 		if remedy += "`"; k.History == nil {
 			remedy = "a member can end or extend that"
 		}
-		what := fmt.Sprintf("a freeze serves %s as of %s until %s", f.FreezeScope, f.At.UTC().Format("15:04 MST"), f.Until.UTC().Format("15:04 MST"))
+		what := fmt.Sprintf("a freeze serves %s as of %s until %s", f.FreezeScope, f.At.UTC().Format(time.RFC3339), f.Until.UTC().Format(time.RFC3339))
 		faults = append(faults, fault.WithRemedy(kind, f.Registry, what+excess, remedy))
 	}
 	return faults
