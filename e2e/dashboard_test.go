@@ -31,7 +31,7 @@ func TestTheDashboardOfACluster(t *testing.T) {
 	b.reach("Entries")
 	b.enter()
 	b.shows(hostile, `invoice\u202egpj.exe`, "3 entries in memory")
-	b.reach("Search names and tags")
+	b.reach("Search names, URLs and tags")
 	b.types("SRC=X")
 	b.shows("1 of 3 entries in memory")
 	b.reach(hostile)
@@ -50,7 +50,7 @@ func TestTheDashboardOfACluster(t *testing.T) {
 	b.shows("All entries of services")
 	b.reach("Invalidate on all nodes")
 	b.enter()
-	b.shows("Invalidate (verify): "+hostile, "All 3 members have it.", "● edge-1", "● edge-2", "● edge-3")
+	b.shows("Invalidate (verify): "+hostile, "Confirmed by 3 of 3 members.", "● edge-1", "● edge-2", "● edge-3")
 
 	b.reach("Changes")
 	b.enter()
@@ -61,8 +61,8 @@ func TestTheDashboardOfACluster(t *testing.T) {
 	b.enter()
 	b.shows("The whole fleet", "services", "reachable")
 
-	b.reads(`location.hash = "/entry?registry=api&name=a%23"`)
-	b.shows("/a", "This is a response of a mirror.")
+	b.visit("/url?registry=api&url=/a")
+	b.shows("/a", "This node holds no response for this URL.")
 
 	var view struct{ Members []struct{ Address string } }
 	if err := json.Unmarshal(nodes[0].ask(http.MethodGet, "/v1/members", "").body, &view); err != nil {

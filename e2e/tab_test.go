@@ -5,8 +5,10 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -15,7 +17,7 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-// A tab is a page in Chromium that a test uses like a person, by its keyboard.
+// A tab is a page in Chromium that a test uses like a person.
 // It speaks the DevTools protocol over a pipe.
 type tab struct {
 	t       *testing.T
@@ -26,6 +28,7 @@ type tab struct {
 	calls   int
 	answers map[int]chan reply
 	wrong   []string // errors that the page wrote to its console
+	refused bool     // the test expects requests to fail
 }
 
 type reply struct {
@@ -34,8 +37,8 @@ type reply struct {
 }
 
 // openTab opens a URL in a new browser, which ends with the test. The test fails
-// if the page has errors.
-func openTab(t *testing.T, url string) *tab {
+// if the page has errors. The tab may also go to the other URLs.
+func openTab(t *testing.T, url string, others ...string) *tab {
 	t.Helper()
 	in, to, err := os.Pipe()
 	if err != nil {
@@ -48,7 +51,7 @@ func openTab(t *testing.T, url string) *tab {
 	ctx, cancel := context.WithCancel(context.Background())
 	cmd, end := chromium(ctx, t, "--remote-debugging-pipe", "about:blank")
 	cmd.ExtraFiles = []*os.File{in, out} // Chromium expects them as 3 and 4
-	if err := startApart(t, cmd, url); err != nil {
+	if err := startApart(t, cmd, append(others, url)...); err != nil {
 		t.Fatal(err)
 	}
 	_, _ = in.Close(), out.Close()
@@ -93,7 +96,7 @@ func (b *tab) read(from *os.File) {
 			Method string
 			Params struct {
 				Type  string
-				Entry struct{ Level string }
+				Entry struct{ Level, Source string }
 			}
 		}
 		if err := json.Unmarshal(line, &m); err != nil {
@@ -104,11 +107,19 @@ func (b *tab) read(from *os.File) {
 			answer <- m.reply
 			delete(b.answers, m.ID)
 		}
-		if m.Method == "Runtime.exceptionThrown" || m.Params.Entry.Level == "error" || m.Method == "Runtime.consoleAPICalled" && m.Params.Type == "error" {
+		logsError := m.Params.Entry.Level == "error" && (m.Params.Entry.Source != "network" || !b.refused)
+		if m.Method == "Runtime.exceptionThrown" || logsError || m.Method == "Runtime.consoleAPICalled" && m.Params.Type == "error" {
 			b.wrong = append(b.wrong, fmt.Sprintf("%.500s", line))
 		}
 		b.mu.Unlock()
 	}
+}
+
+// expectRefusals lets requests fail from now on. The browser logs each as an error.
+func (b *tab) expectRefusals() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.refused = true
 }
 
 // call calls a method of the browser, and reads the result into into.
@@ -161,6 +172,84 @@ func (b *tab) shows(texts ...string) {
 		}
 		return nil
 	})
+}
+
+// lacks waits until the page shows none of these texts.
+func (b *tab) lacks(texts ...string) {
+	b.t.Helper()
+	testkit.Eventually(b.t, "the page is right", func() error {
+		page := b.reads("document.body.innerText")
+		for _, text := range texts {
+			if strings.Contains(page, text) {
+				return fmt.Errorf("%q in:\n%s", text, page)
+			}
+		}
+		return nil
+	})
+}
+
+// visit goes to a place of the page, and waits until the browser has drawn it.
+func (b *tab) visit(place string) {
+	b.t.Helper()
+	b.reads("location.hash = " + strconv.Quote(place))
+	b.settle()
+}
+
+// settle waits until the page has drawn what the last events have changed.
+func (b *tab) settle() {
+	b.t.Helper()
+	b.call("Runtime.evaluate", object{"expression": "new Promise((done) => requestAnimationFrame(() => setTimeout(() => requestAnimationFrame(done))))", "awaitPromise": true}, nil)
+}
+
+// with waits for the first link, button or label whose text begins with label, and returns the value of an expression about that element e.
+func (b *tab) with(label, expression string) (value string) {
+	b.t.Helper()
+	testkit.Eventually(b.t, "the page has "+label, func() error {
+		var found bool
+		value, found = strings.CutPrefix(b.reads(`{ const e = [...document.querySelectorAll("a, button, label, summary")].find((e) => e.innerText.startsWith(`+strconv.Quote(label)+`));
+			e ? "found " + (`+expression+`) : document.body.innerText }`), "found ")
+		if !found {
+			return errors.New(value)
+		}
+		return nil
+	})
+	return value
+}
+
+// click needs no position, which would change while the page loads.
+func (b *tab) click(label string) {
+	b.t.Helper()
+	b.with(label, "e.click()")
+	b.settle()
+}
+
+// doubleClick clicks twice on the same spot, and lets the page draw in between.
+func (b *tab) doubleClick(label string) {
+	b.t.Helper()
+	var x, y float64
+	spot := b.with(label, `e.scrollIntoView({ block: "nearest" }), ((r) => [r.x + r.width / 2, r.y + r.height / 2].join(" "))(e.getBoundingClientRect())`)
+	if _, err := fmt.Sscan(spot, &x, &y); err != nil {
+		b.t.Fatal(err)
+	}
+	for i := range 2 {
+		for _, kind := range []string{"mousePressed", "mouseReleased"} {
+			b.call("Input.dispatchMouseEvent", object{"type": kind, "x": x, "y": y, "button": "left", "clickCount": i + 1}, nil)
+		}
+		b.settle()
+	}
+}
+
+// fill gives a value to the field or the list whose label begins so, and leaves the focus there.
+func (b *tab) fill(label, value string) {
+	b.t.Helper()
+	testkit.Until(b.t, "the page takes "+value+" as "+label, func() bool {
+		return b.reads(`{ const e = [...document.querySelectorAll("label")].find((e) => e.innerText.startsWith(`+strconv.Quote(label)+`)).control;
+			e.focus();
+			e.value = `+strconv.Quote(value)+`;
+			for (const kind of ["input", "change"]) e.dispatchEvent(new Event(kind));
+			e.value }`) == value
+	})
+	b.settle()
 }
 
 // press presses a key. Its code is that of the DOM's keyCode.

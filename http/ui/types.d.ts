@@ -94,7 +94,7 @@ export interface History {
 export interface Entry {
   name: string; registry: string; state: string; tier: string;
   age_ms: number; ttl_ms: number; index: number; bytes: number; hits: number;
-  owner?: string; summary?: Summary; account?: Account;
+  frozen?: boolean; url?: string; variant?: string; owner?: string; summary?: Summary; account?: Account;
 }
 
 export interface Summary { health: string; instances: number; healthy: number; tags?: string[]; more_tags?: boolean }
@@ -102,7 +102,9 @@ export interface Summary { health: string; instances: number; healthy: number; t
 export interface FoundEntries { entries: Entry[]; matching: number; total: number; complete: boolean; bare?: boolean }
 
 /** What the node holds of a name in one registry. */
-export interface Account { registry?: string; because?: string; owner?: string; fresh?: Bound; served?: Bound }
+export interface Account { registry?: string; because?: string; owner?: string; fresh?: Bound; served?: Bound; error?: string }
+
+export interface Explanation { outcome: string; details: string[]; registries: Account[] }
 
 export interface Bound { until: string; left_ms: number; source?: string }
 
@@ -135,7 +137,10 @@ export interface Readers { readers: Reader[]; complete: boolean; elapsed_ms: num
 
 export interface Confirmation {
   id: string; members: number; confirmed: string[]; fenced: string[]; pending: string[]; elapsed_ms: number;
+  matched?: number; hint?: Hint; advice?: string; refused?: string;
 }
+
+export interface Hint { text: string; instead?: { name?: string; url?: string; prefix?: string; registry?: string; all?: boolean } }
 
 export interface Report {
   id: string; elapsed_ms: number; running: boolean;
@@ -144,7 +149,7 @@ export interface Report {
 
 /** What may have changed, from the watch with view=names. */
 export interface Notice {
-  name?: string; prefix?: string; tag?: string; registry?: string; mode?: string; index?: number;
+  name?: string; url?: string; prefix?: string; tag?: string; registry?: string; mode?: string; index?: number;
   by?: { node?: string; id?: string; cause?: string };
 }
 
@@ -153,5 +158,5 @@ export interface Change extends Notice { key: number; at: number; lost?: boolean
 
 /** The fields of a request that selects services. */
 export interface Selection {
-  services?: { name: string; registry?: string }[]; tags?: string[]; prefixes?: string[]; registry?: string; all?: boolean;
+  services?: { name: string; registry?: string }[]; urls?: string[]; tags?: string[]; prefixes?: string[]; registry?: string; all?: boolean;
 }

@@ -1,7 +1,7 @@
 // A part of the page that shows one answer of the node, and keeps it up to date.
 
 import { Component } from "./lib/preact.js";
-import { ask } from "./node.js";
+import { ask, send } from "./node.js";
 
 const typing = 150; // so that not each letter of a name sends a request
 const patience = 15000;
@@ -10,7 +10,8 @@ const longestRest = 60000;
 
 /**
  * The property path says what to ask for, and every how often. A list of paths gets a list of answers. The property draw
- * makes the content from the answer and the problem.
+ * makes the content from the answer and the problem. With text, the answer is no JSON. With cheap, a slow answer does
+ * not mean that the node has worked hard. If the property after changes, the node is asked again at once.
  */
 export class Asking extends Component {
   /** @type {{answer?: any, problem?: string}} */
@@ -26,10 +27,10 @@ export class Asking extends Component {
 
   /**
    * The node finishes a search even if nobody waits for it, so the next question waits for the answer to the last one.
-   * @param {{path: string | string[]}} before
+   * @param {{path: string | string[], after?: unknown}} before
    */
   componentDidUpdate(before) {
-    if (!this.busy && !this.wants(before.path)) this.loadAfter(typing);
+    if (!this.busy && !this.wants(before)) this.loadAfter(typing);
   }
 
   componentWillUnmount() {
@@ -37,8 +38,8 @@ export class Asking extends Component {
     clearTimeout(this.timer);
   }
 
-  /** @param {string | string[]} path */
-  wants = (path) => String(path) === String(this.props.path);
+  /** @param {{path?: string | string[], after?: unknown}} props */
+  wants = ({ path, after }) => String(path) === String(this.props.path) && after === this.props.after;
 
   /** @param {number} pause */
   loadAfter(pause) {
@@ -47,22 +48,23 @@ export class Asking extends Component {
   }
 
   async load() {
-    const { path, every } = this.props;
+    const { path, every, text, cheap, after } = this.props;
     if (document.hidden) return this.loadAfter(1000);
     const signal = AbortSignal.any([this.gone.signal, AbortSignal.timeout(patience)]);
     const began = performance.now();
+    const read = async (/** @type {string} */ one) => (text ? (await send(one, { signal })).text() : ask(one, { signal }));
     let news;
     this.busy = true;
     try {
-      news = { answer: await (Array.isArray(path) ? Promise.all(path.map((one) => ask(one, { signal }))) : ask(path, { signal })), problem: undefined };
+      news = { answer: await (Array.isArray(path) ? Promise.all(path.map(read)) : read(path)), problem: undefined };
     } catch (/** @type {any} */ error) {
       // After a refusal, the old answer would pass for that of the new question.
       news = { answer: error.status ? undefined : this.state.answer, problem: error.status ? error.message : "The node does not answer." };
     }
     this.busy = false;
-    if (!this.wants(path)) return this.loadAfter(0);
+    if (!this.wants({ path, after })) return this.loadAfter(0);
     this.setState(news);
-    this.loadAfter(news.problem ? every : Math.max(every, Math.min(rest * (performance.now() - began), longestRest)));
+    this.loadAfter(news.problem || cheap ? every : Math.max(every, Math.min(rest * (performance.now() - began), longestRest)));
   }
 
   render() {

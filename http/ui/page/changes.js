@@ -2,7 +2,6 @@
 
 import { NodeLink } from "./members.js";
 import { Empty, html, Name, Section, State, Table } from "./parts.js";
-import { titleOf } from "./responses.js";
 import { link, state, update } from "./state.js";
 import { clock, count } from "./text.js";
 
@@ -13,9 +12,10 @@ const shown = 100;
 /** @param {Change} c */
 function what(c) {
   if (c.lost) return "Changes before this one may be missing here.";
-  if (c.name) return c.registry ? html`<a href=${link("/entry", { registry: c.registry, name: c.name })}><${Name}>${titleOf(c.registry, c.name)}<//></a>` : html`<a href=${link("/entries", { q: c.name })}><${Name}>${c.name}<//></a>`;
-  if (c.prefix) return html`names that begin with <${Name}>${c.prefix}<//>`;
-  if (c.tag) return html`services with the tag <${Name}>${c.tag}<//>`;
+  if (c.name) return c.registry ? html`<a href=${link("/entry", { registry: c.registry, name: c.name })}><${Name}>${c.name}<//></a>` : html`<a href=${link("/entries", { q: c.name })}><${Name}>${c.name}<//></a>`;
+  if (c.url) return html`<a href=${link("/entries", { registry: c.registry, q: c.url })}><${Name}>${c.url}<//></a>`;
+  if (c.prefix) return html`all that begins with <${Name}>${c.prefix}<//>`;
+  if (c.tag) return html`all with the tag <${Name}>${c.tag}<//>`;
   return c.registry ? html`all of <${Name}>${c.registry}<//>` : "everything";
 }
 

@@ -3,15 +3,12 @@
 import { Asking } from "./asking.js";
 import { NodeLink } from "./members.js";
 import { Alert, Choice, Empty, html, Name, Search, Section, State, Table } from "./parts.js";
-import { isMirror, titleOf, variantOf } from "./responses.js";
+import { EntryState, states, variantOf } from "./responses.js";
 import { link, state, vary } from "./state.js";
 import { bytes, count, duration, plural } from "./text.js";
 
 /** @import { Entry, FoundEntries, Summary } from "../types" */
 /** @import { Column, Mood } from "./parts.js" */
-
-/** An entry that nobody has read since its TTL is stale, which is no fault. @type {Record<string, [Mood, string]>} */
-const states = { fresh: ["good", "fresh"], stale: ["idle", "stale"], negative: ["idle", "no such name"] };
 
 /** @type {Record<string, [Mood, string]>} */
 const healths = {
@@ -33,15 +30,18 @@ const health = (s) => html`<${State} mood=${healths[s.health][0]}>${s.health ===
 const tags = (s) => s.tags && html`<span class="tags">
   ${s.tags.map((tag) => html`<a href=${link("/entries", { q: tag })}><${Name}>${tag}<//></a>`)}${s.more_tags && html`<span title="and more">…</span>`}</span>`;
 
+/** @param {Entry} e */
+const pageOf = ({ registry, name, url }) => (url ? link("/url", { registry, url }) : link("/entry", { registry, name }));
+
 /** @type {Column<Entry>[]} */
 const columns = [
-  { title: "Name", sort: "name", cell: (e) => html`<a href=${link("/entry", { registry: e.registry, name: e.name })}><${Name}>${titleOf(e.registry, e.name)}<//></a>
-    ${isMirror(e.registry) && html`<small class="variant"><${Name}>${variantOf(e.name)}<//></small>`}` },
+  { title: "Name", sort: "name", cell: (e) => html`<a href=${pageOf(e)}><${Name}>${e.url ?? e.name}<//></a>
+    ${e.variant && html`<small class="variant"><${Name}>${variantOf(e)}<//></small>`}` },
   { title: "Registry", sort: "registry", cell: (e) => html`<${Name}>${e.registry}<//>` },
   { title: "Instances", sort: "-instances", number: true, only: (e) => e.summary, cell: (e) => e.summary && count(e.summary.instances) },
   { title: "Health", sort: "health", only: (e) => e.summary, cell: (e) => e.summary && health(e.summary) },
   { title: "Tags", wide: true, only: (e) => e.summary?.tags, cell: (e) => e.summary && tags(e.summary) },
-  { title: "State", sort: "state", cell: (e) => html`<${State} mood=${states[e.state][0]}>${states[e.state][1]}<//>${e.state === "fresh" && html` <small>for ${duration(e.ttl_ms)}</small>`}` },
+  { title: "State", sort: "state", cell: (e) => html`<${EntryState} entry=${e} />` },
   { title: "Owner", minor: true, only: (e) => e.owner, cell: (e) => e.owner && html`<${NodeLink} name=${e.owner} />` },
   { title: "In", only: (e) => e.tier !== "memory", cell: (e) => e.tier },
   { title: "Age", sort: "-age", number: true, cell: (e) => duration(e.age_ms) },
@@ -59,7 +59,11 @@ function Rows({ rows, sort }) {
   return html`<${Empty}>${narrowed ? "The node holds nothing like that." : "The node holds nothing yet. Entries come with the first lookups."}<//>`;
 }
 
-const RegistryChoice = () => html`<${Choice} title="Registry" field="registry" options=${[["", "any"], ...(state.registries ?? []).map((r) => [r.name, r.name])]} />`;
+/** A token with rules gets no list of registries, so it can only leave the one to which a link has led. */
+function RegistryChoice() {
+  const names = state.registries?.map((r) => r.name) ?? state.place.searchParams.getAll("registry");
+  return names.length > 0 && html`<${Choice} title="Registry" field="registry" options=${[["", "any"], ...names.map((name) => [name, name])]} />`;
+}
 
 /** @param {FoundEntries} found */
 function total({ matching, total, complete }) {
@@ -78,16 +82,13 @@ function Pages({ found, offset }) {
   </nav>`;
 }
 
-/** The name of a response lacks the slash with which its URL begins. @param {string} [text] */
-const unrooted = (text) => (state.status?.mirrors ? text?.replace(/^\//, "") : text);
-
 /** The entries in memory, which the node can search, sort and count. */
 function InMemory() {
   const { q, registry, state: only, health, sort, offset } = Object.fromEntries(state.place.searchParams);
-  const path = link("v1/entries/search", { q: unrooted(q), registry, state: only, health, sort, offset, limit: String(pageSize) }).slice(1);
+  const path = link("v1/entries/search", { q, registry, state: only, health, sort, offset, limit: String(pageSize) }).slice(1);
   return html`<${Asking} path=${path} every=${every} draw=${(/** @type {FoundEntries | undefined} */ found, /** @type {string} */ problem) => html`
-    <${Section} title="Entries" hint=${html`${found && total(found)}${state.status?.store && html` <a href=${link("/entries", { in: "disk", registry })}>Include the disk</a>`}`}>
-      <${Search} title="Search names and tags" field="q">
+    <${Section} title="Entries" hint=${html`${found && total(found)}${(state.status?.store || state.refused) && html` <a href=${link("/entries", { in: "disk", registry, prefix: q })}>Include the disk</a>`}`}>
+      <${Search} title="Search names, URLs and tags" field="q">
         <${RegistryChoice} />
         <${Choice} title="State" field="state" options=${choices(states)} />
         ${!found?.bare && html`<${Choice} title="Health" field="health" options=${choices(healths)} />`}
@@ -102,10 +103,10 @@ function InMemory() {
 /** All entries. The disk has them in the order of their names, and only that is cheap to read. */
 function WithDisk() {
   const { prefix, registry, state: only, cursor } = Object.fromEntries(state.place.searchParams);
-  const path = link("v1/entries", { prefix: isMirror(registry) ? unrooted(prefix) : prefix, registry, state: only, cursor, limit: String(pageSize) }).slice(1);
+  const path = link("v1/entries", { prefix, registry, state: only, cursor, limit: String(pageSize) }).slice(1);
   return html`<${Asking} path=${path} every=${every} draw=${(/** @type {{entries: Entry[], cursor?: string} | undefined} */ page, /** @type {string} */ problem) => html`
-    <${Section} title="Entries" hint=${html`in memory and on disk, by name <a href=${link("/entries", { registry })}>Search the memory</a>`}>
-      <${Search} title="Names that begin with" field="prefix">
+    <${Section} title="Entries" hint=${html`in memory and on disk, by name <a href=${link("/entries", { registry, q: prefix })}>Search the memory</a>`}>
+      <${Search} title="Names and URLs that begin with" field="prefix">
         <${RegistryChoice} />
         <${Choice} title="State" field="state" options=${choices(states)} />
       <//>

@@ -2,11 +2,11 @@
 
 import { Component } from "./lib/preact.js";
 import { Alert, Empty, html, Name, Section, State } from "./parts.js";
-import { state, update } from "./state.js";
+import { link, state, update } from "./state.js";
 import { ask } from "./node.js";
 import { clock, count, duration, plural } from "./text.js";
 
-/** @import { Confirmation, Report, Selection } from "../types" */
+/** @import { Confirmation, Hint, Report, Selection } from "../types" */
 
 /**
  * @typedef {object} Order what the user asked for
@@ -14,43 +14,53 @@ import { clock, count, duration, plural } from "./text.js";
  * @property {string} verb
  * @property {string} what
  * @property {number} at
+ * @property {string} place where it was asked for
+ * @property {Confirmation} [first] the answer to the invalidation, which alone says what it has matched
  * @property {string} [problem]
  * @property {Confirmation} [confirmation]
  * @property {Report} [report]
  */
 
-/** @type {Order[]} the newest first */
-const orders = [];
 const keptOrders = 20;
 
 /** @param {string} verb @param {string} what @returns {Order} */
 function order(verb, what) {
-  const made = { key: (orders[0]?.key ?? 0) + 1, verb, what, at: Date.now() };
-  orders.unshift(made);
-  orders.length = Math.min(orders.length, keptOrders);
-  update({});
+  const made = { key: (state.orders[0]?.key ?? 0) + 1, verb, what, at: Date.now(), place: state.place.href };
+  update({ orders: [made, ...state.orders].slice(0, keptOrders) });
   return made;
 }
+
+/** Returns a number that changes when the node has carried out an order. */
+export const acted = () => state.orders.find((o) => o.confirmation || o.report)?.key;
 
 /** @param {number} ms */
 const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
 // Most nodes confirm within milliseconds. One that is away may take much longer, and is not asked for more often.
-const pauses = [30, 70, 200, 400, 800, 1500, ...Array(15).fill(2000)];
+const firstPause = 30, longestPause = 2000;
 
 /** @param {Selection} selection @param {string} what @param {string} mode */
 export async function invalidate(selection, what, mode) {
   const made = order(`Invalidate (${mode})`, what);
   try {
-    const { id } = await ask("v1/invalidate", { body: { ...selection, mode, wait: "quorum" } });
-    for (const pause of pauses) {
-      made.confirmation = /** @type {Confirmation} */ (await ask(`v1/invalidations/${id}`));
-      update({});
-      if (made.confirmation.pending.length === 0) return;
-      await sleep(pause);
-    }
+    made.confirmation = made.first = await ask("v1/invalidate", { body: { ...selection, mode, wait: "quorum" }, headers: { Prefer: "count" } });
   } catch (/** @type {any} */ error) {
     made.problem = error.message;
+  }
+  update({});
+  await followUp(made);
+}
+
+/** Asks who has confirmed for as long as the node waits for somebody, and the page keeps the order. @param {Order} made */
+async function followUp(made) {
+  for (let pause = firstPause; made.confirmation?.pending.length && !made.confirmation.refused && !made.problem; pause = Math.min(2 * pause, longestPause)) {
+    await sleep(pause);
+    if (!state.orders.includes(made)) return;
+    try {
+      made.confirmation = await ask(`v1/invalidations/${made.confirmation.id}`);
+    } catch (/** @type {any} */ error) {
+      if (error.status === 404) made.problem = error.message; // other failures may pass
+    }
     update({});
   }
 }
@@ -63,6 +73,7 @@ export async function refresh(selection, what) {
     while (made.report?.running) {
       update({});
       await sleep(2000);
+      if (!state.orders.includes(made)) return;
       const report = /** @type {Report} */ (await ask("v1/report"));
       if (report.id !== made.report.id) break; // another one has begun meanwhile
       made.report = report;
@@ -74,17 +85,25 @@ export async function refresh(selection, what) {
 }
 
 /** @type {[keyof Confirmation, import("./parts.js").Mood, string][]} */
-const answers = [["confirmed", "good", ""], ["fenced", "warn", "is cut off, and serves nothing as fresh"], ["pending", "idle", "not yet"]];
+const answers = [["confirmed", "good", ""], ["fenced", "warn", "lacks it, and serves nothing as fresh until it has it"], ["pending", "warn", "has not confirmed it yet"]];
 
-/** @param {{confirmation: Confirmation}} props */
-function Nodes({ confirmation }) {
-  const { members, confirmed, pending } = confirmation;
+/** @param {{confirmation: Confirmation, matched?: number}} props */
+function Nodes({ confirmation, matched }) {
+  const { members, confirmed, advice, refused } = confirmation;
   const nodes = answers.flatMap(([field, mood, what]) => /** @type {string[]} */ (confirmation[field]).map((name) => ({ name, mood, what })));
   nodes.sort((a, b) => (a.name < b.name ? -1 : 1)); // so that none moves when it confirms
-  const lacksMajority = confirmed.length <= members / 2 || pending.includes("(members)");
-  return html`<p>${pending.length > 0 ? `${confirmed.length} of ${plural(members, "member")} confirmed` : members > 1 ? `All ${members} members have it.` : "The node has it."}</p>
-    ${lacksMajority && html`<${Alert}>No majority of the members has it yet, so it may be lost with this node.<//>`}
-    <ul class="nodes">${nodes.map(({ name, mood, what }) => html`<li key=${name}><${State} mood=${mood}><${Name}>${name}<//> <small>${what}</small><//></li>`)}</ul>`;
+  return html`${refused || advice ? html`<${Alert}>Not confirmed: <${Name}>${refused ?? advice}<//>.<//>`
+      : html`<p>Confirmed by ${confirmed.length} of ${plural(members, "member")}.</p>`}
+    <ul class="nodes">${nodes.map(({ name, mood, what }) => html`<li><${State} mood=${mood}><${Name}>${name}<//><//> <small>${what}</small></li>`)}</ul>
+    ${matched !== undefined && html`<p class=${matched ? "" : "warn"}>It has matched ${matched ? plural(matched, "entry", "entries") : "nothing"} in this node's memory.</p>`}`;
+}
+
+/** The node's hint, with a link that fills in the form. @param {{hint: Hint}} props */
+function Suggestion({ hint: { text, instead } }) {
+  const { name, url, prefix, registry = "", all } = instead ?? {};
+  const [by, value] = Object.entries({ name, url, prefix }).find(([, given]) => given) ?? [registry || !all ? "registry" : "all"];
+  return html`<p>Note: <${Name}>${text}<//>.${instead && html` Did you mean ${" "}
+    <a href=${link("/invalidate", { by, text: value, registry })}><${Name}>${selection(by, value ?? "", registry)[1]}<//></a>?`}</p>`;
 }
 
 /** @param {{report: Report}} props */
@@ -98,18 +117,20 @@ function Results({ report }) {
     ${failed.length > 0 && html`<ul>${failed.map((s) => html`<li key=${`${s.registry} ${s.name}`}><${Name}>${s.name}<//>: <${Name}>${s.error}<//></li>`)}</ul>`}`;
 }
 
-/** What was asked for on this page, and what became of it. */
-export const Orders = () => html`<div class="orders" role="status">
-  ${orders.map((o) => html`<article key=${o.key}>
+/** What was asked for, and what became of it. With here, only what was asked for at this place. @param {{here?: boolean}} props */
+export const Orders = ({ here }) => html`<div class="orders" role="status">
+  ${state.orders.filter((o) => !here || o.place === state.place.href).map((o) => html`<article key=${o.key}>
     <h3>${o.verb}: <${Name}>${o.what}<//> <small>${clock(o.at)}</small></h3>
-    ${o.confirmation && html`<${Nodes} confirmation=${o.confirmation} />`}
+    ${o.confirmation && html`<${Nodes} confirmation=${o.confirmation} matched=${o.first?.matched} />`}
+    ${o.first?.hint && html`<${Suggestion} hint=${o.first.hint} />`}
     ${o.report && html`<${Results} report=${o.report} />`}
     ${o.problem ? html`<${Alert}><${Name}>${o.problem}<//><//>` : !o.confirmation && !o.report && html`<p>…</p>`}
   </article>`)}
 </div>`;
 
 const selectors = /** @type {const} */ ([
-  ["service", "one service"], ["prefix", "names that begin with"], ["tag", "services with the tag"], ["registry", "all of a registry"], ["all", "everything"],
+  ["name", "a name", "Name"], ["url", "a URL of a mirror", "URL"], ["prefix", "names or URLs that begin with", "Beginning"], ["tag", "all with the tag", "Tag"],
+  ["registry", "all of a registry", ""], ["all", "everything", ""],
 ]);
 
 const modes = /** @type {const} */ ([
@@ -123,9 +144,10 @@ function selection(by, text, registry) {
   const within = registry ? { registry } : {};
   const where = registry && ` in ${registry}`;
   switch (by) {
-    case "service": return [{ services: [{ name: text, ...within }] }, text + where];
-    case "prefix": return [{ prefixes: [text], ...within }, `names that begin with ${text}${where}`];
-    case "tag": return [{ tags: [text], ...within }, `services with the tag ${text}${where}`];
+    case "name": return [{ services: [{ name: text }], ...within }, text + where];
+    case "url": return [{ urls: [text], ...within }, `the URL ${text}${where}`];
+    case "prefix": return [{ prefixes: [text], ...within }, `all that begins with ${text}${where}`];
+    case "tag": return [{ tags: [text], ...within }, `all with the tag ${text}${where}`];
     case "registry": return [within, `all of ${registry}`];
   }
   return [{ all: true }, "everything"];
@@ -136,43 +158,46 @@ export class Invalidate extends Component {
   constructor() {
     super();
     const given = state.place.searchParams;
-    this.state = { by: given.get("by") ?? "service", text: given.get("text") ?? "", registry: given.get("registry") ?? "", mode: "verify", sure: false };
+    const by = selectors.find(([value]) => value === given.get("by"))?.[0] ?? "name";
+    this.state = { by, text: given.get("text") ?? "", registry: given.get("registry") ?? "", mode: "verify", asks: false };
   }
 
-  /** @param {SubmitEvent} event */
+  /** The answer to the question has a button of its own, so that neither a double click nor a repeated key gives it. @param {SubmitEvent} event */
   submit = (event) => {
     event.preventDefault();
-    const { by, text, registry, mode, sure } = this.state;
+    const { by, text, registry, mode } = this.state;
     const [selected, what] = selection(by, text, registry);
-    if (event.submitter?.getAttribute("value") === "refresh") {
-      refresh(selected, what);
-    } else if ((by === "all" || by === "registry") && !sure) {
-      this.setState({ sure: true });
-      return;
-    } else {
-      invalidate(selected, what, mode);
-    }
-    this.setState({ sure: false });
+    const button = event.submitter?.getAttribute("value");
+    const asks = button === "invalidate" && (by === "all" || by === "registry" || mode === "hard");
+    this.setState({ asks });
+    if (button === "refresh") refresh(selected, what);
+    else if (!asks) invalidate(selected, what, mode);
   };
 
   render() {
-    const { by, text, registry, mode, sure } = this.state;
+    const { by, text, registry, mode, asks } = this.state;
     /** @param {string} field */
-    const set = (field) => (/** @type {{currentTarget: HTMLInputElement}} */ event) => this.setState({ [field]: event.currentTarget.value, sure: false });
-    const named = by !== "registry" && by !== "all";
-    return html`<${Section} title="Invalidate or refresh" hint="if a registry has changed and does not say so">
+    const set = (field) => (/** @type {{currentTarget: HTMLInputElement}} */ event) => this.setState({ [field]: event.currentTarget.value, asks: false });
+    const field = selectors.find(([value]) => value === by)?.[2];
+    const typed = { autocomplete: "off", autocapitalize: "off", spellcheck: false };
+    return html`<${Section} title="Invalidate or refresh" hint="if a registry or an origin has changed and does not say so">
       <form class="order" onSubmit=${this.submit}>
         <label>What <select value=${by} onChange=${set("by")}>${selectors.map(([value, title]) => html`<option value=${value}>${title}</option>`)}</select></label>
-        ${named && html`<label>${by === "tag" ? "Tag" : "Name"} <input required autocomplete="off" autocapitalize="off" spellcheck=${false} value=${text} onInput=${set("text")} /></label>`}
-        ${by !== "all" && html`<label>Registry <select required=${!named} value=${registry} onChange=${set("registry")}>
-          <option value="">${named ? "any" : "choose one"}</option>${(state.registries ?? []).map((r) => html`<option value=${r.name}>${r.name}</option>`)}</select></label>`}
+        ${field && html`<label>${field} <input required ...${typed} placeholder=${by === "url" ? "/price?id=1" : ""} value=${text} onInput=${set("text")} /></label>`}
+        ${by !== "all" && html`<label>Registry ${state.registries ? html`<select required=${!field} value=${registry} onChange=${set("registry")}>
+            <option value="">${field ? "any" : "choose one"}</option>${state.registries.map((r) => html`<option value=${r.name}>${r.name}</option>`)}</select>`
+          : html`<input required=${!field} ...${typed} placeholder=${field ? "any" : ""} value=${registry} onInput=${set("registry")} />`}</label>`}
         <fieldset><legend>After an invalidation, the next lookup gets</legend>
           ${modes.map(([value, title]) => html`<label><input type="radio" name="mode" value=${value} checked=${mode === value} onChange=${set("mode")} /> <span><b>${value}</b> ${title}</span></label>`)}
         </fieldset>
-        <p class="buttons"><button class="main" value="invalidate">${sure ? `Yes, invalidate ${by === "all" ? "everything" : `all of ${registry}`}` : "Invalidate on all nodes"}</button>
+        <p class="buttons"><button class="main" value="invalidate">Invalidate on all nodes</button>
           <button value="refresh">Fetch again on this node</button></p>
+        ${asks && html`<div class="alert" role="alert">
+          <p>Invalidate <strong><${Name}>${selection(by, text, registry)[1]}<//></strong> (${mode}) on all nodes?</p>
+          <p class="buttons"><button value="confirm">Yes, invalidate</button>
+            <button type="button" onClick=${() => this.setState({ asks: false })}>Cancel</button></p></div>`}
       </form>
     <//>
-    <${Section} title="Asked for on this page">${orders.length === 0 ? html`<${Empty}>Nothing yet.<//>` : html`<${Orders} />`}<//>`;
+    <${Section} title="Asked for in this tab">${state.orders.length === 0 ? html`<${Empty}>Nothing yet.<//>` : html`<${Orders} />`}<//>`;
   }
 }

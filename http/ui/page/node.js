@@ -1,13 +1,13 @@
 // Requests to the node. Its answers go into the state.
 
-import { state, update } from "./state.js";
+import { forget, state, update } from "./state.js";
 
 /** @import { Notice } from "../types" */
 /** @import { State } from "./state.js" */
 
 const tokenKey = "edgecache-token";
 
-/** An answer that says what was wrong. */
+/** An answer that says what was wrong. With the status 0, there was no answer. */
 export class Problem extends Error {
   /** @param {number} status @param {string} detail */
   constructor(status, detail) {
@@ -16,16 +16,36 @@ export class Problem extends Error {
   }
 }
 
+const wrongToken = "The token is wrong.";
+
+/** All requests with one token. Their answers must not arrive after the user has signed out. */
+let session = new AbortController();
+
 /**
  * Keeps the token until the tab is closed. It is only sent as a header, so no other site can use it.
  * @param {string} token
  */
-export function keepToken(token) {
-  if (token) sessionStorage.setItem(tokenKey, token);
-  else sessionStorage.removeItem(tokenKey);
+export function signIn(token) {
+  if (/[\u0000-\u001f\u007f]/.test(token)) return signOut(wrongToken);
+  sessionStorage.setItem(tokenKey, String.fromCharCode(...new TextEncoder().encode(token))); // a header has bytes, and the commands send UTF-8
+  update({ locked: undefined });
+  begin();
+}
+
+/** @param {string} why for the user */
+export function signOut(why) {
+  sessionStorage.removeItem(tokenKey);
+  session.abort();
+  session = new AbortController();
+  [fresh, seconds, lastID] = [[], [0], ""];
+  forget();
+  update({ locked: why });
 }
 
 export const hasToken = () => sessionStorage.getItem(tokenKey) !== null;
+
+/** Whether the node has accepted the token, if it wants one. */
+const isAdmitted = () => !!(state.status || state.refused);
 
 /**
  * Sends a request, and returns the response if it is none of an error.
@@ -34,14 +54,15 @@ export const hasToken = () => sessionStorage.getItem(tokenKey) !== null;
  */
 export async function send(path, { body, headers = {}, signal } = {}) {
   const token = sessionStorage.getItem(tokenKey);
-  if (token) headers = { ...headers, Authorization: `Bearer ${token}` };
-  if (body) headers = { ...headers, "Content-Type": "application/json" };
-  const response = await fetch(`../${path}`, { method: body ? "POST" : "GET", body: body && JSON.stringify(body), headers, signal, cache: "no-store" });
+  headers = { ...headers, "Cache-Control": "edgecache-inspect" }; // so no lookup counts as a client's, or asks a registry
+  if (token) headers.Authorization = `Bearer ${token}`;
+  if (body) headers["Content-Type"] = "application/json";
+  signal = AbortSignal.any(signal ? [session.signal, signal] : [session.signal]);
+  const response = await fetch(`../${path}`, { method: body ? "POST" : "GET", body: body && JSON.stringify(body), headers, signal, cache: "no-store" })
+    .catch(() => Promise.reject(new Problem(0, "The node does not answer.")));
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({}));
-  if (response.status === 401) {
-    update({ locked: token ? "This node does not know the token, or does not accept it any more." : "" });
-  }
+  if (response.status === 401) signOut(!token ? "" : isAdmitted() ? "The node does not accept the token any more." : wrongToken);
   throw new Problem(response.status, problem.detail || problem.title || `status ${response.status}`);
 }
 
@@ -76,23 +97,20 @@ async function poll() {
   timer = undefined;
   if (document.hidden || state.locked !== undefined) return;
   const overview = ["/", "/member"].includes(state.place.pathname);
-  const first = !state.status; // it tells whether a token is needed
-  const due = polled.filter(([field, , , every]) => field === "status" || (!first && (!state[field] || (overview && ticks % every === 0))));
+  const first = !isAdmitted(); // the status tells whether a token is needed, and whether it may see the whole node
+  const due = state.refused ? [] : polled.filter(([field, , , every]) => field === "status" || (!first && (!state[field] || (overview && ticks % every === 0))));
   if (!first) ticks++;
+  const asker = session, signal = AbortSignal.timeout(5000);
   /** @type {Partial<State>} */
-  const news = { silent: undefined, refused: undefined };
-  await Promise.all(due.map(async ([field, path, part]) => {
-    try {
-      const answer = await ask(path, { signal: AbortSignal.timeout(5000) });
-      news[field] = part ? answer[part] : answer;
-    } catch (/** @type {any} */ error) {
-      if (error.status === 403) news.refused = error.message;
-      else if (error.status !== 401) Object.assign(news, { silent: state.silent ?? Date.now(), trouble: error.status ? error.message : "" });
-    }
-  }));
+  const news = { silent: undefined };
+  const failed = (/** @type {any} */ error) => Object.assign(news, error.status === 403 ? { refused: error.message }
+    : { silent: state.silent ?? Date.now(), trouble: error.status ? error.message : "" });
+  if (state.refused) await send("healthz", { signal }).catch(failed);
+  await Promise.all(due.map(([field, path, part]) => ask(path, { signal }).then((answer) => (news[field] = part ? answer[part] : answer), failed)));
+  if (asker !== session) return;
   if (news.status) news.samples = withSample(news.status);
   update({ ...news, now: Date.now() });
-  if (first && news.status) {
+  if (first && isAdmitted()) {
     follow();
     return poll();
   }
@@ -118,8 +136,8 @@ let lastID = "";
 let seconds = [0];
 
 /**
- * Takes over the changes that came since the last time. Drawing each of them at once would cost too much, and other views
- * than these two show none of them.
+ * Takes over the changes that came since the last time. Drawing each of them at once would cost too much, and only one
+ * view shows them.
  */
 function show() {
   const before = state.minute;
@@ -130,7 +148,7 @@ function show() {
     state.changes = [...fresh.reverse(), ...state.changes].slice(0, keptChanges);
     fresh = [];
   }
-  if ((news || before !== state.minute) && ["/changes", "/entry"].includes(state.place.pathname)) update({});
+  if ((news || before !== state.minute) && state.place.pathname === "/changes") update({});
 }
 
 /** @param {string} text one event of the stream */
@@ -153,13 +171,13 @@ function take(text) {
 
 /** Follows what changes, on one connection, until the page is hidden. */
 async function follow() {
-  if (following || document.hidden || state.locked !== undefined) return;
+  if (following || document.hidden || !isAdmitted()) return;
   const control = new AbortController();
   following = control;
   let alarm = setTimeout(() => control.abort(), silence);
   try {
     const headers = /** @type {Record<string, string>} */ (lastID ? { "Last-Event-ID": lastID } : {});
-    const response = await send("v1/watch?prefix=&view=names&authors=true", { headers, signal: control.signal });
+    const response = await send(`v1/watch?prefix=&view=names&authors=${!state.refused}`, { headers, signal: control.signal });
     update({ live: true });
     const reader = /** @type {ReadableStream<Uint8Array>} */ (response.body).getReader();
     const decoder = new TextDecoder();
@@ -185,7 +203,7 @@ async function follow() {
 export function begin() {
   ticks = 0;
   poll();
-  if (state.status) follow();
+  follow();
 }
 
 document.addEventListener("visibilitychange", () => {

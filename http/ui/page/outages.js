@@ -17,7 +17,7 @@ const sentence = (text) => text.replace(/^[a-z](?=[a-z]* )/, (first) => first.to
 /** @param {{fault: import("../types").Fault}} props */
 function Fault({ fault: { text, remedy } }) {
   const what = remedy && text.endsWith(`; ${remedy}`) ? text.slice(0, -`; ${remedy}`.length) : text;
-  return html`<li><p><${Prose} text=${sentence(what)} /></p>
+  return html`<li><p><${Prose} text=${withLocalTimes(sentence(what), state.now)} /></p>
     ${remedy && !what.endsWith(remedy) && html`<dl><dt>What to do</dt><dd><${Prose} text=${sentence(remedy)} /></dd></dl>`}</li>`;
 }
 

@@ -28,7 +28,7 @@ const many = (r) => (r.prefix ? html`names that begin with <${Name}>${r.prefix}<
 /** @param {Reader} r */
 function service(r) {
   if (r.service === undefined) return many(r);
-  return html`<a href=${r.registry ? link("/entry", { registry: r.registry, name: r.service }) : link("/entries", { q: r.service })}><${Name}>${r.service}<//></a>`;
+  return html`<a href=${r.registry && r.way !== "mirror" ? link("/entry", { registry: r.registry, name: r.service }) : link("/entries", { registry: r.registry, q: r.service })}><${Name}>${r.service}<//></a>`;
 }
 
 /** @type {Column} */
@@ -41,7 +41,7 @@ const figures = [
 ];
 
 /** @type {Column[]} */
-const byClient = [{ title: "Service", cell: service }, way, ...figures];
+const byClient = [{ title: "Name", cell: service }, way, ...figures];
 
 /** @type {Column[]} */
 const byService = [client, { ...way, cell: (r) => html`${way.cell(r)}${r.service === undefined && html` of ${many(r)}`}` }, ...figures];

@@ -2,7 +2,8 @@
 
 import { Asking } from "./asking.js";
 import { html, Name, Section } from "./parts.js";
-import { count, minute } from "./text.js";
+import { state } from "./state.js";
+import { count, minute, moment } from "./text.js";
 import { roundUp } from "./traffic.js";
 
 /** @import { Registry, ServiceHistory } from "../types" */
@@ -17,7 +18,7 @@ function Chart({ history: { registry, minutes, freezes } }) {
   const words = `${registry} had ${count(minutes[0].healthy)} healthy instances at ${minute(first)}, and has ${count(last.healthy)} now`;
   return html`<figure class="instances">
     <figcaption><span class="hits"><${Name}>${registry}<//> <strong>${count(last.healthy)}</strong></span>
-      ${freezes.map((f) => html`<span key=${f.id} class="stale"><${Name}>${f.service ?? (f.prefix ? `${f.prefix}*` : "all")}<//> frozen as of ${minute(Date.parse(f.at))} until ${minute(Date.parse(f.until))} <strong>${count(f.healthy)}</strong></span>`)}</figcaption>
+      ${freezes.map((f) => html`<span key=${f.id} class="stale"><${Name}>${f.service ?? (f.prefix ? `${f.prefix}*` : "all")}<//> frozen as of ${moment(f.at, state.now)} until ${moment(f.until, state.now)} <strong>${count(f.healthy)}</strong></span>`)}</figcaption>
     <small>${count(top)}</small>
     <svg viewBox="0 0 1 1" preserveAspectRatio="none" role="img" aria-label=${words}>
       <path class="hits" d="M0 1${minutes.map((m) => `H${x(m.at)}V${y(m.healthy)}`).join("")}H1V1Z" />

@@ -15,7 +15,8 @@
  * @property {Plugin[]} [plugins]
  * @property {History} [history]
  * @property {Sample[]} samples those of the last minute, the oldest first
- * @property {string} [refused] what the token may not read
+ * @property {string} [refused] why the token gets nothing about the whole node
+ * @property {import("./invalidate.js").Order[]} orders what was asked for with this token, the newest first
  * @property {boolean} live whether changes are coming in
  * @property {boolean} paused whether the list of changes stands still
  * @property {Change[]} changes the newest first
@@ -28,10 +29,18 @@
 /** @typedef {{uptime: number, requests: NonNullable<Status["requests"]>}} Sample the counts of requests at one moment */
 
 /** @returns {URL} */
-const place = () => new URL(location.hash.slice(1) || "/", "http://page");
+const place = () => new URL(`http://page/${location.hash.replace(/^#\/*/, "")}`);
 
-/** @type {State} */
-export const state = { now: Date.now(), live: false, paused: false, samples: [], changes: [], minute: 0, branch: [], place: place() };
+/** @returns {State} */
+const blank = () => ({ now: Date.now(), live: false, paused: false, samples: [], changes: [], orders: [], minute: 0, branch: [], place: place() });
+
+export const state = blank();
+
+/** Drops all that the page has learned, so that the next token sees none of it. */
+export function forget() {
+  for (const field of Object.keys(state)) Reflect.deleteProperty(state, field);
+  update(blank());
+}
 
 /** @type {() => void} */
 let draw = () => {};

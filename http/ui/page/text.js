@@ -46,12 +46,11 @@ export const clock = (at) => clockTime.format(new Date(at));
 /** @param {number | string} at */
 export const minute = (at) => new Date(at).toLocaleTimeString("en-GB", { hour: "2-digit", minute: "2-digit" });
 
-/** Returns "15:35", "15:35 tomorrow" or "15:35 on 3 Jan". @param {string} at @param {number} now */
+/** Returns "15:35 UTC" for today, and otherwise "3 Jan 2027, 15:35 UTC". @param {string} at @param {number} now */
 export function moment(at, now) {
   const time = new Date(at);
-  const days = Math.round((new Date(at).setHours(0, 0, 0, 0) - new Date(now).setHours(0, 0, 0, 0)) / 864e5);
-  const day = ["", " tomorrow"][days] ?? ` on ${time.toLocaleDateString("en-GB", { day: "numeric", month: "short", year: days > 300 ? "numeric" : undefined })}`;
-  return minute(at) + day;
+  const day = time.toDateString() === new Date(now).toDateString() ? "" : `${time.toLocaleDateString("en-GB", { dateStyle: "medium" })}, `;
+  return day + time.toLocaleTimeString("en-GB", { hour: "2-digit", minute: "2-digit", timeZoneName: "short" });
 }
 
 /** @param {string} text with times as the API writes them @param {number} now */
