@@ -64,8 +64,7 @@ func (c *Client) List(ctx context.Context, q ListQuery) iter.Seq2[registry.NameR
 // An EntriesQuery narrows a list of cached entries.
 type EntriesQuery struct {
 	Registry string
-	Prefix   string // of names or, for a mirror, of URLs
-	URL      string // in place of Prefix: the responses that an invalidation of this URL covers
+	Prefix   string
 	State    string // fresh, stale or negative; "": any
 	Limit    int    // rows a page; 0: the node's default
 	Explain  bool   // the rows of entries in memory have an Account
@@ -77,7 +76,6 @@ func (c *Client) Entries(ctx context.Context, q EntriesQuery) iter.Seq2[registry
 		v := url.Values{}
 		set(v, "registry", q.Registry)
 		set(v, "prefix", q.Prefix)
-		set(v, "url", q.URL)
 		set(v, "state", q.State)
 		if q.Explain {
 			v.Set("explain", "true")

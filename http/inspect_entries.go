@@ -125,7 +125,7 @@ func (s *Server) entriesQuery(c *call) (entriesQuery, error) {
 		case "registry":
 			q.Registry, err = value, c.knowsRegistry(value)
 		case "prefix":
-			if q.ofMirrors, q.ofOthers = urlPrefixes(value), []string{value}; strings.Contains(value, "#") { // it is a part of a name
+			if q.ofMirrors, q.ofOthers = urlPrefixes(value), []string{value}; strings.ContainsAny(value, "# ") { // only names have these
 				q.ofMirrors = q.ofOthers
 			}
 		case "url":

@@ -42,6 +42,7 @@ func responsesOf(ctx context.Context, c *client.Client, mirrors []string, q clie
 
 // listURLs prints the responses whose URLs begin with a prefix.
 func listURLs(g *cli.Globals, ctx context.Context, c *client.Client, mirrors []string, prefix string) error {
+	prefix = strings.TrimPrefix(mirror.Encoded(mirror.TargetOf(prefix)), "/") // a node of 0.8 takes only this form
 	rows, err := responsesOf(ctx, c, mirrors, client.EntriesQuery{Prefix: prefix, Limit: 1000})
 	if err != nil {
 		return err
@@ -64,9 +65,17 @@ func listURLs(g *cli.Globals, ctx context.Context, c *client.Client, mirrors []s
 // explainURL prints why each variant of a URL is fresh or stale. It asks no origin, because a
 // URL may work only once.
 func explainURL(g *cli.Globals, ctx context.Context, c *client.Client, mirrors []string, target string) error {
-	rows, err := responsesOf(ctx, c, mirrors, client.EntriesQuery{URL: target, Explain: true})
+	of, err := mirror.URLSelector("", target)
 	if err != nil {
-		return err
+		return fmt.Errorf("%s: %w", mirror.Shown(target), err)
+	}
+	rows := []registry.EntryRow{}
+	for _, prefix := range mirror.Spellings(of.Prefix) { // a node of 0.8 lacks the parameter url, which does the same
+		more, err := responsesOf(ctx, c, mirrors, client.EntriesQuery{Prefix: prefix, Explain: true})
+		if err != nil {
+			return err
+		}
+		rows = append(rows, more...)
 	}
 	if g.Output == "json" {
 		return g.PrintJSON(rows)
