@@ -124,7 +124,7 @@ func TestCommandsAgainstARealNode(t *testing.T) {
 		{[]string{"invalidate", "web", "--tag", "frontend", "--prefix", "we", "--mode", "soft"}, 0, []string{"matched 1 in"}},
 		{[]string{"invalidate", "absent"}, 0, []string{"matched 0 in"}},
 		{[]string{"invalidate", "we*"}, 0, []string{"matched 0 in", "* is no wildcard here; did you mean --prefix we?"}},
-		{[]string{"invalidate", "/things"}, 1, []string{"--url /things"}},
+		{[]string{"invalidate", "/things"}, 1, []string{`(--url) expected, like "/things"`}},
 		{[]string{"invalidate", "--tag", "frontend", "--mode", "soft", "-o", "json"}, 0, []string{`"confirmed": [`, `"done": true`}},
 		{[]string{"invalidate", "--all", "--registry", "none"}, 1, []string{"400 bad-request", "none"}},
 		{[]string{"refresh", "--all"}, 0, []string{"web", "unchanged", "names in "}},
