@@ -49,8 +49,7 @@ type Options struct {
 // is silent for two seconds. A write goes on only if it surely was not made. Any other
 // call goes on only if it has got no connection.
 type Client struct {
-	nodes   []string     // scheme and host of each, without a slash at the end
-	inUse   atomic.Int64 // the position in nodes that calls begin with
+	nodes   *nodeList
 	token   string
 	timeout time.Duration
 	silence time.Duration
@@ -84,7 +83,7 @@ func New(o Options) (*Client, error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.Proxy, transport.TLSClientConfig, transport.MaxIdleConnsPerHost = nil, config, 100
 	return &Client{
-		nodes: nodes, token: o.Token,
+		nodes: &nodeList{urls: nodes}, token: o.Token,
 		timeout: cmp.Or(o.Timeout, defaultTimeout), silence: cmp.Or(o.Silence, defaultSilence),
 		agent: o.UserAgent, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		http: &http.Client{
@@ -117,7 +116,7 @@ func baseURL(address string, secure bool) (string, error) {
 }
 
 // Address returns the URL of the node in use.
-func (c *Client) Address() string { return c.nodes[c.inUse.Load()] }
+func (c *Client) Address() string { return c.nodes.urls[c.nodes.inUse.Load()] }
 
 // Close closes idle connections. Requests in flight go on.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
@@ -167,7 +166,7 @@ type answer struct {
 
 // request builds the HTTP request of a call.
 func (c *Client) request(ctx context.Context, node int, k call) (*http.Request, error) {
-	target := c.nodes[node] + k.path
+	target := c.nodes.urls[node] + k.path
 	if len(k.query) > 0 {
 		target += "?" + k.query.Encode()
 	}
@@ -246,7 +245,7 @@ func (c *Client) call(ctx context.Context, k call, out any, ok ...int) (answer, 
 		}
 		if err := json.Unmarshal(a.body, out); err != nil {
 			return fmt.Errorf("%s%s: status %d with a body that is not the expected JSON: %w (is it an edgecache node?)",
-				c.nodes[a.node], k.path, a.status, err)
+				c.nodes.urls[a.node], k.path, a.status, err)
 		}
 		return nil
 	}
@@ -255,7 +254,7 @@ func (c *Client) call(ctx context.Context, k call, out any, ok ...int) (answer, 
 
 // unconfirmed returns the error for a success that lacks what a node confirms a change with.
 func (c *Client) unconfirmed(k call, a answer) error {
-	return fmt.Errorf("%s%s: status %d without a confirmation (is it an edgecache node?)", c.nodes[a.node], k.path, a.status)
+	return fmt.Errorf("%s%s: status %d without a confirmation (is it an edgecache node?)", c.nodes.urls[a.node], k.path, a.status)
 }
 
 // escape escapes a name for the end of a path. Slashes in the name stay, unless

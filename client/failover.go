@@ -5,11 +5,18 @@ import (
 	"errors"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // nodePatience is how long a node may take before the next one is asked too.
 const nodePatience = 2 * time.Second
+
+// A nodeList has the nodes of a client.
+type nodeList struct {
+	urls  []string     // scheme and host of each, without a slash at the end
+	inUse atomic.Int64 // the position in urls that calls begin with
+}
 
 // A purpose says when a call may go on to another node.
 type purpose int
@@ -43,7 +50,7 @@ func (p purpose) goesOn(a answer, err error) bool {
 //
 // A slow read goes on beside the next one, because that node may be the only one that works.
 func (c *Client) do(ctx context.Context, k call, ok ...int) (answer, error) {
-	if len(c.nodes) == 1 {
+	if len(c.nodes.urls) == 1 {
 		return k.judged(c.ask(ctx, 0, k, ok))
 	}
 	type result struct {
@@ -54,12 +61,12 @@ func (c *Client) do(ctx context.Context, k call, ok ...int) (answer, error) {
 	defer asking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	results, first := make(chan result, len(c.nodes)), c.first(k)
+	results, first := make(chan result, len(c.nodes.urls)), c.first(k)
 	var errs []error
 	for asked := 0; ; {
 		var slow <-chan time.Time
-		if asked < len(c.nodes) && (asked == 0 || ctx.Err() == nil) {
-			node := (first + asked) % len(c.nodes)
+		if asked < len(c.nodes.urls) && (asked == 0 || ctx.Err() == nil) {
+			node := (first + asked) % len(c.nodes.urls)
 			asking.Go(func() {
 				a, err := c.ask(ctx, node, k, ok)
 				results <- result{a, err}
@@ -77,7 +84,7 @@ func (c *Client) do(ctx context.Context, k call, ok ...int) (answer, error) {
 			if settled {
 				return a, err
 			}
-			if errs = append(errs, err); len(errs) == asked && (asked == len(c.nodes) || ctx.Err() != nil) {
+			if errs = append(errs, err); len(errs) == asked && (asked == len(c.nodes.urls) || ctx.Err() != nil) {
 				return a, errors.Join(errs...)
 			}
 		}
@@ -97,7 +104,7 @@ func (c *Client) first(k call) int {
 	if k.node != nil {
 		return *k.node
 	}
-	return int(c.inUse.Load())
+	return int(c.nodes.inUse.Load())
 }
 
 // prefer lets later calls begin with a node that has settled a call, and after one that has not answered.
@@ -105,8 +112,8 @@ func (c *Client) prefer(a answer, settled bool, err error) {
 	switch {
 	case errors.Is(err, context.Canceled):
 	case a.status == 0:
-		c.inUse.CompareAndSwap(int64(a.node), int64((a.node+1)%len(c.nodes)))
+		c.nodes.inUse.CompareAndSwap(int64(a.node), int64((a.node+1)%len(c.nodes.urls)))
 	case settled:
-		c.inUse.Store(int64(a.node))
+		c.nodes.inUse.Store(int64(a.node))
 	}
 }

@@ -72,7 +72,7 @@ func (c *Client) service(ctx context.Context, name string, k call, q Query) (*Se
 			return err
 		}
 		if s, err = decodeService(a.body); err != nil {
-			return fmt.Errorf("%s%s: %w (is it an edgecache node?)", c.nodes[a.node], k.path, err)
+			return fmt.Errorf("%s%s: %w (is it an edgecache node?)", c.nodes.urls[a.node], k.path, err)
 		}
 		return nil
 	}

@@ -64,7 +64,7 @@ func (n *near) requestKind(ctx context.Context, names []string, node int, throug
 	}
 	a, err := n.client.call(ctx, call{purpose: toRead, node: &node, method: http.MethodPost, path: "/v1/lookup", body: body}, &out)
 	if err == nil && len(out.Results) != len(names) {
-		err = fmt.Errorf("%s: %d answers for %d names", n.client.nodes[a.node], len(out.Results), len(names))
+		err = fmt.Errorf("%s: %d answers for %d names", n.client.nodes.urls[a.node], len(out.Results), len(names))
 	}
 	if err == nil {
 		n.quiet.Store(0)

@@ -24,7 +24,7 @@ func (n *near) follow(first chan<- error) {
 	n.missed(w.node)
 	for lost := 0; ; { // how many connections in a row did not last
 		began, node := n.now(), w.node
-		err := w.follow(n.ctx, lost/len(n.client.nodes)) // another node is tried at once; if none works, the pauses grow
+		err := w.follow(n.ctx, lost/len(n.client.nodes.urls)) // another node is tried at once; if none works, the pauses grow
 		n.live.Store(0)
 		if n.ctx.Err() != nil {
 			return

@@ -63,7 +63,7 @@ const (
 // Otherwise the last error is the one of ctx.
 func (c *Client) Watch(ctx context.Context, q WatchQuery) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
-		w := watch{c: c, node: int(c.inUse.Load()), q: q, id: q.Resume, retry: firstRetry, handle: func(f frame) error {
+		w := watch{c: c, node: int(c.nodes.inUse.Load()), q: q, id: q.Resume, retry: firstRetry, handle: func(f frame) error {
 			event, err := decodeEvent(f)
 			if err == nil && event.Kind != "" && !yield(event, nil) {
 				err = errStopped
@@ -116,7 +116,7 @@ type watch struct {
 // moveOn turns to the next node after an error. It reports whether each node has now
 // had its turn, and returns an error if all have refused.
 func (w *watch) moveOn(err error) (over bool, refusal error) {
-	nodes := w.c.nodes
+	nodes := w.c.nodes.urls
 	if w.tried == 0 {
 		w.refusals, w.after = nil, 0
 	}
@@ -150,7 +150,7 @@ func (w *watch) follow(whole context.Context, failures int) error {
 	ctx, cancel := context.WithCancelCause(whole)
 	defer cancel(nil)
 	began, limit := time.Now(), w.c.silence
-	if w.rounds == 0 && w.tried < len(w.c.nodes)-1 { // later rounds wait, in case all nodes are slow
+	if w.rounds == 0 && w.tried < len(w.c.nodes.urls)-1 { // later rounds wait, in case all nodes are slow
 		limit = min(limit, patience(ctx, 0))
 	}
 	silence := time.AfterFunc(limit, func() { cancel(errors.New("silent for too long")) })
@@ -171,7 +171,7 @@ func (w *watch) follow(whole context.Context, failures int) error {
 		err = cause
 	}
 	if !w.lost { // otherwise the log has said so already
-		w.c.log.Warn("watch lost", "node", w.c.nodes[w.node], "err", err)
+		w.c.log.Warn("watch lost", "node", w.c.nodes.urls[w.node], "err", err)
 	}
 	w.lost = true
 	return err
@@ -243,7 +243,7 @@ func (w *watch) read(frames *frameReader) error {
 			return err
 		}
 		if w.lost {
-			w.c.log.Info("watch back", "node", w.c.nodes[w.node])
+			w.c.log.Info("watch back", "node", w.c.nodes.urls[w.node])
 		}
 		w.id, w.lost, w.rounds = f.id, false, 0
 	}
