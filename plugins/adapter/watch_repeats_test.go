@@ -60,8 +60,9 @@ func TestAPollBringsEvictedRecordsBack(t *testing.T) {
 	})
 }
 
+// A record with a document cannot be united with another.
 func TestOfTwoRecordsWithOneNameTheLastStaysInEachPoll(t *testing.T) {
-	p := &pagedRegistry{pages: 1, takes: time.Second, beside: `, {"name": "s0", "instances": [{"id": "last", "address": "10.0.0.1"}]}`}
+	p := &pagedRegistry{pages: 1, takes: time.Second, beside: `, {"name": "s0", "document": {"a": 1}, "instances": [{"id": "last", "address": "10.0.0.1"}]}`}
 	p.run(t, 10*time.Second, func(t *testing.T) {
 		for range 3 {
 			p.recordsOfNextPoll()
