@@ -16,7 +16,7 @@ function registryNote(r) {
   if (wait < 1000 && r.left_out === 0) return null;
   const flaws = r.flaws ?? [];
   return html`${wait >= 1000 && html`<p>The next try is in ${duration(wait)}.</p>`}
-    ${r.left_out > 0 && html`<details><summary>${plural(r.left_out, "name")} cannot be read, wholly or in part</summary>
+    ${r.left_out > 0 && html`<details><summary>${plural(r.left_out, "name")}: unreadable or held back, wholly or in part</summary>
       <ul>${flaws.map((flaw) => html`<li key=${flaw}><${Name}>${flaw}<//></li>`)}</ul>
       ${r.left_out > flaws.length && html`<p>and ${count(r.left_out - flaws.length)} more</p>`}</details>`}`;
 }
