@@ -3781,8 +3781,8 @@ components:
               warning: {type: string, description: Says that the share of failed calls is higher than before.}
               outage: {type: boolean, description: "The former version fails these calls too, so the registry is to blame."}
               compiling: {type: string, description: The plugin that the member is compiling.}
-              changes: {type: array, items: {type: string}, description: The keys and entries that a reload changes.}
-              kept: {type: array, items: {type: string}, description: "Those that have not gone back, because that could restore access."}
+              changes: {type: string, description: "The keys and entries that a reload changes, separated by commas."}
+              kept: {type: string, description: "Those that have not gone back, because that could restore access."}
               trial: {$ref: "#/components/schemas/PluginTrial"}
     PluginTrial:
       type: object

@@ -33,7 +33,7 @@ func (f contractRollouts) Report(plugin string) (registry.Rollout, bool) {
 			{Registry: "consul", Service: "web", Request: "zone", Change: "fails", Running: "instances [a]", New: "trap"}}}
 	return registry.Rollout{ID: "1", Plugin: plugin, Coordinator: "edge-1", State: registry.RolloutUndone, Error: "failures rose", Sequence: 1,
 		Nodes: []registry.RolloutNode{{Name: "edge-1", State: registry.NodeReturned, Error: "failures rose", Running: "a", New: "b", Trial: trial,
-			Changes: []string{"http.tokens"}, Kept: []string{"http.tokens"}}}}, plugin == "zone" || plugin == registry.ConfigRollout && !f.cold
+			Changes: "http.tokens", Kept: "http.tokens"}}}, plugin == "zone" || plugin == registry.ConfigRollout && !f.cold
 }
 
 func (contractRollouts) Versions(context.Context) []registry.PluginVersion {

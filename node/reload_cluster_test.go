@@ -79,7 +79,7 @@ func TestAnUndoneReloadRunsTheFormerModuleAndKeepsATokenRevoked(t *testing.T) {
 	n.reloadCluster(t, registry.RolloutRequest{DryRun: true}, "refused: n: filter lane: in its trial", nil)
 	n.mustRunItsFile(t, true)
 	r := n.reloadCluster(t, registry.RolloutRequest{Force: true, Observe: time.Hour}, "undone: n: failures rose", func() { ask("new") })
-	if got := fmt.Sprint(r.Nodes[0].Changes, r.Nodes[0].Kept); got != "[filters.lane http.tokens] [http.tokens]" {
+	if got := r.Nodes[0].Changes + "; " + r.Nodes[0].Kept; got != "filters.lane, http.tokens; http.tokens" {
 		t.Errorf("changed and kept: %s", got)
 	}
 	awaitMatch(t, showsBoth, func() string { return ask("new") })
@@ -153,7 +153,7 @@ func TestOneBadFileChangesNobodyAndItsSettingsStayOnItsMember(t *testing.T) {
 	one.mustRunItsFile(t, false)
 	testkit.WriteFile(t, two.file, two.head+second)
 	r := one.reloadCluster(t, registry.RolloutRequest{Observe: time.Hour}, "done", nil)
-	if got := fmt.Sprint(r.Nodes[0].Changes, r.Nodes[1].Changes, r.Nodes[0].Running == r.Nodes[1].New); got != "[cache] [] true" {
+	if got := fmt.Sprintf("[%s] [%s] %t", r.Nodes[0].Changes, r.Nodes[1].Changes, r.Nodes[0].Running == r.Nodes[1].New); got != "[cache] [] true" {
 		t.Errorf("%s: %+v", got, r)
 	}
 }

@@ -69,9 +69,9 @@ type RolloutNode struct {
 
 	Compiling string `json:"compiling,omitempty"` // the plugin that the member is compiling, which may be another one
 
-	// These are of a reload. They name keys and entries of the configuration, and never their values.
-	Changes []string `json:"changes,omitempty"`
-	Kept    []string `json:"kept,omitempty"` // what has not gone back, because that could give access back
+	// These are of a reload. They list keys and entries of the configuration, separated by commas, and never their values.
+	Changes string `json:"changes,omitempty"`
+	Kept    string `json:"kept,omitempty"` // what has not gone back, because that could give access back
 }
 
 // The states of a member in a rollout.

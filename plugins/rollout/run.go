@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -222,7 +223,8 @@ func (r *run) stage() error {
 		}
 		r.update(func() {
 			p.report.State, p.report.New, p.report.Trial = registry.NodeStaged, a.Staged.Version, cmp.Or(trial, a.Staged.Trial)
-			p.report.Running, p.report.Changes, p.report.Kept = cmp.Or(a.Staged.Running, p.report.Running), a.Staged.Changes, a.Staged.Kept
+			p.report.Running = cmp.Or(a.Staged.Running, p.report.Running)
+			p.report.Changes, p.report.Kept = strings.Join(a.Staged.Changes, ", "), strings.Join(a.Staged.Kept, ", ")
 			p.watch(a.Staged.Observed...)
 			if err != nil {
 				p.report.State, p.report.Error = registry.NodeRefused, err.Error()

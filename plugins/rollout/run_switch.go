@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -202,7 +203,7 @@ func (r *run) end(p *part, w wanted, result string) {
 		case result == registry.RolloutDone:
 			p.report.State = registry.NodeConfirmed
 		default:
-			p.report.State, p.report.Kept = registry.NodeReturned, a.Kept
+			p.report.State, p.report.Kept = registry.NodeReturned, strings.Join(a.Kept, ", ")
 		}
 	})
 }

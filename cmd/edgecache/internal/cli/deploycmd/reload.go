@@ -53,12 +53,12 @@ func endReload(g *cli.Globals, r *registry.Rollout, undo bool) error {
 	for _, n := range r.Nodes {
 		if n.State != registry.NodeConfirmed {
 			missed = append(missed, n.Name)
-		} else if len(n.Changes) > 0 {
+		} else if n.Changes != "" {
 			changedTo = append(changedTo, n.New)
 		}
 	}
 	for _, n := range r.Nodes {
-		if n.State == registry.NodeConfirmed && len(n.Changes) == 0 && changedTo != nil && !slices.Contains(changedTo, n.New) {
+		if n.State == registry.NodeConfirmed && n.Changes == "" && changedTo != nil && !slices.Contains(changedTo, n.New) {
 			unchanged = append(unchanged, n.Name)
 		}
 	}
@@ -87,8 +87,8 @@ func (p *rolloutProgress) printReload(r *registry.Rollout) {
 			fmt.Fprintln(p.to, term.Clean(n.Name+": "+n.Error))
 		case n.State == registry.NodeSwitched:
 			p.tell(&n, "switched to "+n.New)
-		case len(n.Kept) > 0 && outcome(&n) != "":
-			p.tell(&n, "keeps the new "+strings.Join(n.Kept, ", ")+", because going back never restores access; any other change has gone back")
+		case n.Kept != "" && outcome(&n) != "":
+			p.tell(&n, "keeps the new "+n.Kept+", because going back never restores access; any other change has gone back")
 		default:
 			p.tell(&n, strings.TrimSuffix(outcome(&n), "; 0 of 0 calls failed"))
 		}
@@ -103,7 +103,7 @@ func printFiles(w io.Writer, r *registry.Rollout) {
 	t := term.NewTable("NODE", "RUNS", "NEW", "CHANGES", "TRIED ON", "RESULT")
 	for _, n := range r.Nodes {
 		hash := func(version string) string { return cmp.Or(strings.TrimPrefix(version, "configuration "), "-") }
-		t.Row(n.Name, hash(n.Running), hash(n.New), cmp.Or(strings.Join(n.Changes, ", "), "-"), triedOn(n.Trial), fileResult(n))
+		t.Row(n.Name, hash(n.Running), hash(n.New), cmp.Or(n.Changes, "-"), triedOn(n.Trial), fileResult(n))
 	}
 	_ = t.Print(w) // the command's last line reports an output that fails
 	if printDifferences(w, r) {
@@ -124,7 +124,7 @@ func fileResult(n registry.RolloutNode) string {
 		return "its release cannot take part"
 	case n.Error != "", n.Trial != nil, n.New == "":
 		return trialResult(&n)
-	case len(n.Changes) == 0:
+	case n.Changes == "":
 		return "no change"
 	}
 	return "checked"

@@ -12,7 +12,7 @@ import (
 func TestAReloadNamesWhoHadNoChangeAndFailsIfItLeavesMembersOut(t *testing.T) {
 	var out strings.Builder
 	err := endReload(&cli.Globals{Stdout: &out, Stderr: &out}, &registry.Rollout{Nodes: []registry.RolloutNode{
-		{Name: "a", State: registry.NodeConfirmed, New: "2", Changes: []string{"cache"}},
+		{Name: "a", State: registry.NodeConfirmed, New: "2", Changes: "cache"},
 		{Name: "b", State: registry.NodeConfirmed, New: "2"},
 		{Name: "c", State: registry.NodeConfirmed, New: "1"},
 		{Name: "d", State: registry.NodeAway},
@@ -29,7 +29,7 @@ func TestAnUndoneReloadSaysWhatAMemberKeeps(t *testing.T) {
 	var out strings.Builder
 	progress := rolloutProgress{to: &out, told: map[string]string{}}
 	progress.print(&registry.Rollout{Plugin: registry.ConfigRollout, State: registry.RolloutUndone, Nodes: []registry.RolloutNode{
-		{Name: "a", State: registry.NodeReturned, Kept: []string{"http.tokens"}},
+		{Name: "a", State: registry.NodeReturned, Kept: "http.tokens"},
 		{Name: "b", State: registry.NodeSwitched, Error: "it cannot go back"},
 	}})
 	if got := out.String(); !strings.HasPrefix(got, "a keeps the new http.tokens,") || !strings.HasSuffix(got, "\nb: it cannot go back\n") {
