@@ -159,12 +159,18 @@ func (c causes) commonest() []string {
 
 func (c causes) describe(of int) string {
 	var parts []string
+	others := 0
 	for i, cause := range c.commonest() {
 		if i == 0 {
 			parts = append(parts, fmt.Sprintf("%d of %d instances %s", c[cause], of, cause))
 		} else if i < mostShown {
 			parts = append(parts, fmt.Sprintf("%d %s", c[cause], cause))
+		} else {
+			others += c[cause]
 		}
+	}
+	if others > 0 {
+		parts = append(parts, fmt.Sprintf("%d have other faults", others))
 	}
 	return strings.Join(parts, ", ")
 }

@@ -13,6 +13,9 @@ import (
 // mostShown bounds the lists in a description.
 const mostShown = 3
 
+// withAnswer is the cause for the instances of an answer that is not found, is denied or fails.
+const withAnswer = "are lost with a whole answer"
+
 // A Tally adds up what clients lose of the answers of one kind. A gain in one answer makes up for
 // no loss in another. The zero value counts names.
 type Tally struct {
@@ -75,7 +78,11 @@ func (t *Tally) AddResponse(name string, lost bool, got string) {
 }
 
 func (t *Tally) count(name string, c Change) {
+	if t.causes == nil {
+		t.causes = causes{}
+	}
 	if c.why != "" {
+		t.causes.add(withAnswer, c.Lost)
 		repeats := c.why != notFound && registry.SameCause(c.why, name, t.lastWhy, t.lastName)
 		if t.lastWhy, t.lastName = c.why, name; repeats {
 			c.why = "likewise"
@@ -89,9 +96,6 @@ func (t *Tally) count(name string, c Change) {
 	t.answers.add(gone, 1, name)
 	t.instances.add(c.Lost, c.Had, name)
 	for cause, n := range c.causes {
-		if t.causes == nil {
-			t.causes = causes{}
-		}
 		t.causes.add(cause, n)
 	}
 }
@@ -100,6 +104,9 @@ func (t *Tally) count(name string, c Change) {
 // leaves out a share of nothing.
 func (t *Tally) Losses() (list []registry.PluginLoss) {
 	instances, cause := t.instances, t.causes.describe(t.instances.of)
+	if t.causes[withAnswer] == instances.lost { // each example says why
+		cause = ""
+	}
 	if address, ok := t.collapsed(); ok && instances.lost < instances.of {
 		instances.lost, instances.examples = instances.of, t.served.examples
 		cause = fmt.Sprintf("all instances have the one address %q", address)

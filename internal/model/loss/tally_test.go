@@ -119,3 +119,20 @@ func TestAWarningHasTheTotalAndNoUsualLoss(t *testing.T) {
 		t.Errorf("%q, %q", total, whole)
 	}
 }
+
+func TestTheCausesOfALossAddUpToIt(t *testing.T) {
+	var tally loss.Tally
+	want := func(examples string) {
+		t.Helper()
+		if got := tally.Losses()[1].Examples; got != examples {
+			t.Errorf("%q, want %q", got, examples)
+		}
+	}
+	tally.Add("a", service(0, 5), nil)
+	want("a (not found)")
+	tally.Add("b", service(1, 5), service(1, 1))
+	want("5 of 10 instances are lost with a whole answer, 4 are left out, as in a (not found), b")
+	tally.Add("c", service(2, 3), service(2, 3, noPort))
+	tally.Add("d", service(3, 2), service(3, 2, health(registry.HealthCritical)))
+	want("5 of 15 instances are lost with a whole answer, 4 are left out, 3 have no port, 2 have other faults, as in a (not found), b, c, …")
+}
