@@ -171,6 +171,9 @@ func (l Limit) Missed(r *Result) string {
 		if l.share {
 			text = strconv.FormatFloat(value, 'g', 5, 64)
 		}
+		if l.figure == "failed" && f.Unanswered > 0 { // the table has them in two columns
+			unit += fmt.Sprintf(" (%d failed, %d unanswered)", f.Failed, f.Unanswered)
+		}
 		return fmt.Sprintf("%s: it was %s%s", l.text, text, unit)
 	}
 	return ""

@@ -43,7 +43,7 @@ func TestNoCheckPassesATestThatDidNotTakePlaceAsAsked(t *testing.T) {
 		limit, want string
 	}{
 		{unanswered, "p99>1s", "25 of 100 requests had no answer"},
-		{unanswered, "failed>0", "it was 25"},
+		{unanswered, "failed>0", "it was 25 (0 failed, 25 unanswered)"},
 		{unanswered, "lookup.failed>24%", "it was 25%"},
 		{unanswered, "failed>25%", ""},
 		{unanswered, "unanswered>25", ""},

@@ -2,13 +2,17 @@ package load_test
 
 import (
 	"bytes"
+	"crypto/tls"
 	"encoding/json"
+	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -37,6 +41,27 @@ func TestAPeriodWithoutAnswersShowsTheWait(t *testing.T) {
 			t.Errorf("the period %+v of %+v", silent, r.All)
 		}
 	})
+}
+
+// The server ends only the handshake before the test. So the second and third request wait for theirs, and
+// the test would end with one unanswered if a handshake had a longer limit than the timeout.
+func TestTheTimeoutIncludesTheHandshake(t *testing.T) {
+	var handshakes atomic.Int64
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		if handshakes.Add(1) > 1 {
+			<-t.Context().Done()
+		}
+		return nil, nil //nolint:nilnil // the server's own configuration
+	}}
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	r := run(t, t.Context(), load.Options{URL: server.URL + "/" + load.Placeholder, Names: []string{"a", "b", "c"}, Once: true,
+		Connections: 1, For: 9 * time.Second, Timeout: 20 * time.Millisecond, TLS: &tls.Config{InsecureSkipVerify: true}})
+	if r.All.Failed != 3 || r.Unanswered != 0 || r.All.Failures[0].Reason != "no answer in time" {
+		t.Errorf("%d unanswered; %+v", r.Unanswered, r.All)
+	}
 }
 
 // The last of 100 requests is due after 0.1 s, and cannot be sent within 0.99 s.

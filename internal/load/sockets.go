@@ -103,7 +103,7 @@ func openSockets(ctx context.Context, callers []*caller, config *tls.Config, tim
 			var err error
 			for _, k := range lane {
 				if err == nil && !k.spare {
-					k.conn, err = s.dial(ctx, k.server())
+					k.conn, err = s.dial(ctx, k.server(), time.Now().Add(connectLimit))
 				}
 				k.unreached = err
 			}
@@ -117,8 +117,8 @@ func openSockets(ctx context.Context, callers []*caller, config *tls.Config, tim
 	return s, nil
 }
 
-func (s *sockets) dial(ctx context.Context, to server) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, connectLimit)
+func (s *sockets) dial(ctx context.Context, to server, deadline time.Time) (net.Conn, error) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	var dialer net.Dialer
 	if !to.tls {
@@ -200,10 +200,12 @@ func (s *sockets) work(ctx context.Context, k *socket) {
 
 var errUnheard = errors.New("no byte of an answer")
 
-// ask makes one request, and counts it if an answer comes.
+// ask makes one request, and counts it if an answer comes. The timeout includes the
+// time to connect, because a server that stands still also ends no handshake.
 func (s *sockets) ask(ctx context.Context, k *socket) error {
+	deadline := s.start.Add(k.sent + s.timeout)
 	if k.conn == nil {
-		conn, err := s.dial(ctx, k.server())
+		conn, err := s.dial(ctx, k.server(), deadline)
 		if k.endTurn(); err != nil {
 			return err
 		}
@@ -213,7 +215,7 @@ func (s *sockets) ask(ctx context.Context, k *socket) error {
 		k.buffer = make([]byte, 64<<10)
 	}
 	conn, heard := k.conn, false
-	err := conn.SetDeadline(time.Now().Add(s.timeout))
+	err := conn.SetDeadline(deadline)
 	if err == nil {
 		stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) }) // it fails if the connection is closed, which is as good
 		defer stop()
