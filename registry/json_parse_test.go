@@ -137,6 +137,8 @@ func TestParseRecordNamesWhatIsWrong(t *testing.T) {
 		{instance(`"url":"http://a b/"`), `instances[1]: url "http://a b/": it has a space or an invisible character`},
 		{instance(`"endpoints":[{"name":"a"}]`), `instances[1]: endpoint "a": address or url expected`},
 		{instance(`"endpoints":[{"adress":"a"}]`), `instances[1].endpoints[0].adress: unknown field, did you mean address?`},
+		{instance(`"address":"i","meta":{}`), `instances[1].meta: unknown field, did you mean metadata?`},
+		{instance(`"Addr":"i"`), `instances[1].Addr: unknown field, did you mean address?`},
 		{instance(`"id":"h","address":"i"`), `instances[1]: id "h" is taken by instance 0`},
 		{instance(`"address":"i","health":"ok"`), `instances[1].health: health "ok": one of [unknown passing warning draining critical maintenance] expected`},
 		{instance(`"address":"i","weight":-0.5`), "instances[1].weight: -0.5: a number from 0 to 42949672 expected"},

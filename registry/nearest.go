@@ -1,5 +1,7 @@
 package registry
 
+import "strings"
+
 // nearest returns the word that is closest to s, or "" if each word needs more
 // than two changes or changes of half of its letters.
 func nearest(s string, words []string) string {
@@ -11,6 +13,20 @@ func nearest(s string, words []string) string {
 		if d := EditDistance(s, w); d < best && 2*d < len(w) {
 			best, found = d, w
 		}
+	}
+	return found
+}
+
+// completed returns the only word that s abbreviates, as meta does metadata, or "".
+func completed(s string, words []string) (found string) {
+	for _, w := range words {
+		if !strings.HasPrefix(w, strings.ToLower(s)) {
+			continue
+		}
+		if found != "" {
+			return ""
+		}
+		found = w
 	}
 	return found
 }

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -225,7 +226,7 @@ func (p *parser) key() string {
 }
 
 func (p *parser) unknown(key string, fields []string) error {
-	if near := nearest(key, fields); near != "" {
+	if near := cmp.Or(nearest(key, fields), completed(key, fields)); near != "" {
 		return p.errorf("unknown field, did you mean %s?", near)
 	}
 	return p.errorf("unknown field")
