@@ -102,6 +102,7 @@ func TestTheLogNamesAnAdaptersMistakeOnce(t *testing.T) {
 		polling(`each((await fetch(config.url)).json(), good)`):                "the script reads .map of a promise: await expected",
 		polling(`fetch(config.url).json()`):                                    "the script reads .json of a promise: await expected",
 		polling("fetch(`${config.URL}/hosts`)"):                                "config.URL is not set, and the configuration has url",
+		polling(`({records: [], complete: true, wait_ms: 2000})`):              "poll returned no cursor; add one",
 		polling(`({records: {web: []}, cursor: 1})`):                           `poll returned {"web":[]} as records; an array expected`,
 	} {
 		if log := logOfPolls(t, code); strings.Count(log, want) != 1 {

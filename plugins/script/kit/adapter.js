@@ -181,8 +181,11 @@ function united(rows) {
 function changesOf(result) {
   if (Array.isArray(result)) return { records: united(result), complete: true };
   const keys = ["records", "deleted", "changed", "complete", "cursor", "wait_ms"];
-  if ((result?.cursor ?? "") === "" || Object.keys(result).some((key) => !keys.includes(key))) {
+  if (typeof result !== "object" || !result || Object.keys(result).some((key) => !keys.includes(key))) {
     throw new TypeError(`poll returned ${outline(result)}; an array of all records, or {${keys.join(", ")}} with a cursor, expected`);
+  }
+  if ((result.cursor ?? "") === "") {
+    throw new TypeError("poll returned no cursor; add one, or return only the array of all records, and let the registry's key poll set the pause");
   }
   for (const key of ["records", "deleted", "changed"]) {
     const value = result[key];
