@@ -245,6 +245,9 @@ func (f *Fixture) Results(m *guest.Module, logger *slog.Logger) []guest.Result {
 		if fault == nil && cutShort && t.script.clock != nil {
 			fault = t.script.clock.stalled
 		}
+		if wrong == nil {
+			wrong = f.judgeUnasked(out.whole)
+		}
 		results = append(results, guest.Result{Case: c.Name, Answer: got, Failed: got.Error != "" && c.Error == "", Wrong: errors.Join(fault, wrong)})
 	}
 	results[0].Notices = t.gen.Stats.Notices()

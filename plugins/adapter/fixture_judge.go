@@ -46,6 +46,21 @@ func (c *Case) judge(out Outcome, err error) error {
 	return c.judgePoll(out.polled)
 }
 
+// judgeUnasked returns an error if the poll behind a lookup or a list has a record that cannot be read,
+// and no case expects that. Clients would get an error for its name. s may be nil.
+func (f *Fixture) judgeUnasked(s *state) error {
+	if s == nil {
+		return nil
+	}
+	for _, name := range s.list() {
+		expects := func(c Case) bool { return c.Lookup == name && c.Error != "" }
+		if err := s.last(name).err; err != nil && !slices.ContainsFunc(f.Cases, expects) {
+			return fmt.Errorf("%w; if that is meant, add a case that looks the name up and expects the error", err)
+		}
+	}
+	return nil
+}
+
 func (c *Case) judgeRecord(rec *registry.Record) error {
 	switch {
 	case c.NotFound || c.NotModified:

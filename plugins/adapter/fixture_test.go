@@ -1,6 +1,7 @@
 package adapter_test
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -114,6 +115,29 @@ cases:
 	} {
 		if !strings.Contains(said[name], want) {
 			t.Errorf("%s: %q, want %q", name, said[name], want)
+		}
+	}
+}
+
+func TestAnUnreadableRecordOfAPollFailsAFixtureThatDoesNotExpectIt(t *testing.T) {
+	o := script(t, `/* edgecache {name: p, kind: adapter} */
+export const poll = () => [{name: "web", instances: [{address: "10.0.0.1", port: 80, meta: {}}]}];`)
+	m, err := guest.Load(o.Plugin, "", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	other := adapter.Case{Lookup: "db", NotFound: true}
+	for _, row := range []struct {
+		cases  []adapter.Case
+		passes bool
+	}{
+		{[]adapter.Case{other}, false},
+		{[]adapter.Case{{List: &[]string{"web"}}}, false},
+		{[]adapter.Case{other, {Lookup: "web", Error: "unknown field"}}, true},
+	} {
+		err := errors.Join((&adapter.Fixture{Cases: row.cases}).Run(m, lineLog(&strings.Builder{}))...)
+		if (err == nil) != row.passes || err != nil && !strings.Contains(err.Error(), "web: instances[0].meta: unknown field, did you mean metadata?") {
+			t.Errorf("%+v: %v", row, err)
 		}
 	}
 }

@@ -69,6 +69,7 @@ type instance struct {
 	spent           int64          // the fuel that the last call used
 	rootsRead       *atomic.Uint64 // which renewal of the authorities the run has read; 0: none
 	answer          []byte         // the record that the last lookup set
+	whole           *state         // only in a fixture: what the last lookup or list has polled
 	address         *lastAddress
 	worked          time.Time // when its last call began
 	touched, reused bool      // it has used a socket; one of an earlier call

@@ -254,6 +254,9 @@ func (i *instance) pollAll(ctx context.Context) (*state, error) {
 	}
 	s := new(state)
 	s.apply(c, c.asSent)
+	if i.out.scripted() {
+		i.whole = s
+	}
 	return s, nil
 }
 

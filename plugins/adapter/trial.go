@@ -82,6 +82,7 @@ type Outcome struct {
 	polled  polled
 	watched watched
 	answer  []byte // the record of a lookup, as the guest wrote it
+	whole   *state // of the poll that has answered a lookup or a list; nil: none has
 
 	deliberate bool // of a lookup or a poll
 }
@@ -170,6 +171,7 @@ func (i *instance) try(ctx context.Context, c *Case) (out Outcome, err error) {
 		}
 	}
 	out.Fuel, out.Memory, out.answer = i.spent, i.Guest.Memory().Size(), i.answer
+	out.whole, i.whole = i.whole, nil
 	return out, err
 }
 
