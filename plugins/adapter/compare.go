@@ -188,10 +188,12 @@ func (t *comparing) compareAll(ctx context.Context) {
 		return
 	}
 	others := slices.DeleteFunc(t.compareCalls(ctx), func(name string) bool { return t.records[name] != nil })
-	if !t.running.OnlyPolls() || !t.next.OnlyPolls() { // or the watch has shown all that lookups would
+	if !t.onlyPolls() { // or the watch has shown all that lookups would
 		t.compareNames(ctx, spread(others, guest.TrialNames-len(t.records)), "held and listed names")
 	}
 }
+
+func (t *comparing) onlyPolls() bool { return t.running.OnlyPolls() && t.next.OnlyPolls() }
 
 // collectNotices keeps the notices that only the new version has caused. They often explain its losses.
 func (t *comparing) collectNotices() {
@@ -299,6 +301,10 @@ func (t *comparing) compare(ctx context.Context, name string) (goOn bool) {
 		was = held // the former address is down, so this is what clients get
 	}
 	if was.rec == nil {
+		if is.rec != nil { // a gain is no loss, but the answers are not the same
+			key := registry.Key{Registry: t.Name, Name: name}
+			t.Differences = append(t.Differences, guest.Difference{Key: key, Change: guest.ChangeDiffers, Running: was.text, New: is.text})
+		}
 		return true
 	}
 	if was.losesTo(is).Loses() { // the registry may have changed or recovered between the two calls

@@ -156,9 +156,37 @@ func (t *comparing) measureCall(d *guest.Difference, was, is census) {
 		}
 	}
 	t.Measure(tally)
-	if d.Running == d.New {
-		if d.New += example; example == "" {
-			d.Change = ""
+	if d.Running != d.New {
+		return
+	}
+	if example == "" {
+		var inWas string
+		inWas, example = t.otherDifference(was, is)
+		d.Running += inWas
+	}
+	if d.New += example; example == "" {
+		d.Change = ""
+	}
+}
+
+// otherDifference describes the first name that differs without a loss, or returns "" twice. That is
+// one which can be read again, or one whose record differs and which no lookup compares.
+func (t *comparing) otherDifference(was, is census) (inWas, inIs string) {
+	for _, name := range was.names() {
+		before := was[name]
+		lookedUp := before.rec != nil
+		if t.onlyPolls() {
+			lookedUp = t.records[name] != nil
+		}
+		if lookedUp || is[name].rec == nil {
+			continue
+		}
+		if before.rec != nil {
+			before = found(before.rec)
+		}
+		if a, b := difference(before, found(is[name].rec)); a != b {
+			return "; " + name + ": " + a, "; " + name + ": " + b
 		}
 	}
+	return "", ""
 }

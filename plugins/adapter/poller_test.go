@@ -329,3 +329,44 @@ func TestThePollOfAWatchThatIsHandedOverStillAnswers(t *testing.T) {
 		}
 	})
 }
+
+// holding is a cache that has one name of a registry, or none.
+type holding struct{ key registry.Key }
+
+func (h holding) Sample(_ int, wanted func(registry.Key) bool) []*registry.Record {
+	if !wanted(h.key) {
+		return nil
+	}
+	return []*registry.Record{{Key: h.key}}
+}
+
+func (holding) AwaitTurn(ctx context.Context, _ string) (context.Context, bool) { return ctx, true }
+
+func TestATrialShowsAChangeOfAPollThatLosesNothing(t *testing.T) {
+	o := script(t, `/* edgecache {name: p, kind: adapter} */
+export const poll = () => [{name: "web", instances: [{id: "a", address: "10.0.0.1", port: 80, [config.field]: "eu"}]}];`)
+	for _, row := range []struct{ was, is, want string }{
+		{"zone", "zone", ""},
+		{"meta", "zone", "instances [a]"},
+		{"region", "zone", `a has `},
+	} {
+		h, err := plugins.NewHost(nil, plugins.HostOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(h.Close)
+		o.Config = map[string]any{"field": row.was}
+		running, err := h.OpenAdapter(o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { running.Close() })
+		o.Config = map[string]any{"field": row.is}
+		for _, held := range []holding{{}, {registry.Key{Registry: o.Name, Name: "web"}}} {
+			c, err := h.StageAdapter(t.Context(), o, nil, held)
+			if got := c.Differences; err != nil || c.Refusal() != nil || len(got) != min(len(row.want), 1) || len(got) > 0 && !strings.Contains(got[0].New, row.want) {
+				t.Errorf("%+v, %+v: %+v, %v, %v", row, held, got, err, c.Refusal())
+			}
+		}
+	}
+}
