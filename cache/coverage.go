@@ -93,7 +93,7 @@ func (f forecast) goesOn(to tier, k *coverage.Key) bool {
 		return true
 	case coverage.New:
 		return to == tierPeers || f.u.can.Exact
-	case coverage.Purged, coverage.TooOld, coverage.Forbidden:
+	case coverage.Purged, coverage.TooOld, coverage.Forbidden, coverage.OtherLogin:
 		return f.u.can.Exact
 	case "", coverage.Absent, coverage.Unsynced, coverage.Unchecked:
 		return false
@@ -366,6 +366,8 @@ func (f forecast) judgeFacts(rec *registry.Record, facts freshness.Facts, since 
 		found.Cause = coverage.Ticket
 	case isResponse && mirror.AudienceOf(rec) == mirror.ForRevalidation:
 		found.Cause = coverage.Unshared
+	case isResponse && f.u.disowns(rec):
+		found.Cause = coverage.OtherLogin
 	case isResponse && rec.Wishes.StaleIfError >= 0:
 		found.Cause = coverage.Forbidden
 	default:
@@ -450,6 +452,7 @@ type Reserve struct {
 	Records     int       // in memory, that may still be served
 	First, Last time.Time // when the first and the last of them expires
 	TooOld      int       // in memory, that only their age keeps from being served
+	OtherLogin  int       // in memory, that another login of the node has fetched
 	Uncounted   bool      // memory has too many entries, so the fields above say nothing
 
 	Peer  bool   // another member fetches for this node, and has reported no failure; it may not have tried yet
@@ -465,6 +468,7 @@ type Reserve struct {
 func (r *Reserve) Add(other Reserve) {
 	r.Uncounted = r.Uncounted || other.Uncounted
 	r.TooOld += other.TooOld
+	r.OtherLogin += other.OtherLogin
 	if other.Records == 0 {
 		return
 	}
@@ -497,7 +501,7 @@ func (c *Cache) Reserves() map[string]*Reserve {
 	}
 	for e := range c.mem.all() {
 		u := us.byName[e.key.Registry]
-		if u == nil || e.rec == nil || isMarker(e.rec) {
+		if u == nil || e.rec == nil || staysInMemory(e.rec) {
 			continue
 		}
 		c.updateMark(u, e)
@@ -509,6 +513,8 @@ func (c *Cache) Reserves() map[string]*Reserve {
 			end := c.times.wall(now - v.Age + age).UTC()
 			all[u.Name].Add(Reserve{Records: 1, First: end, Last: end})
 		case by == "expiry", facts.Invalidated == registry.ModeHard: // no setting brings it back
+		case u.can.Exact && u.disowns(e.rec):
+			all[u.Name].OtherLogin++
 		case !u.can.Exact || !mirror.IsNegative(e.rec):
 			all[u.Name].TooOld++
 		}

@@ -102,13 +102,19 @@ func (u *upstream) readFacts(f *freshness.Facts, e *entry, now time.Duration) {
 	}
 	if u.can.Exact && e.rec != nil {
 		f.Reconfigured, f.MustRevalidate = u.reshaped(e), e.rec.Wishes.StaleIfError == 0
-		if rules := u.rules(); rules != nil && rules.Disowns(e.rec) {
+		if u.disowns(e.rec) {
 			f.Reconfigured, f.MustRevalidate = true, true
 		}
 		if u.awaitsFeed(e) {
 			f.Windows = u.freshness.Windows(u.presentBasis(e))
 		}
 	}
+}
+
+// disowns reports whether another login of the node has fetched a response.
+func (u *upstream) disowns(rec *registry.Record) bool {
+	rules := u.rules()
+	return rules != nil && rules.Disowns(rec)
 }
 
 // failing reports whether the registry fails, for the name of e or for all.

@@ -173,16 +173,18 @@ var recordNouns = map[registry.Kind]string{registry.KindService: "service", regi
 
 // cachedText says what clients get from the cache, and what they no longer get.
 func cachedText(s *registry.NodeStatus, r *cache.Reserve, kind registry.Kind) string {
-	const remedy = "too old to be served; if `stale_if_error` sets that limit, raise it and reload."
 	noun := cmp.Or(recordNouns[kind], "record")
-	switch text := servableText(s, r, noun); r.TooOld {
-	case 0:
-		return text
-	case 1:
-		return fmt.Sprintf("%s One %s is %s", text, noun, remedy)
-	default:
-		return fmt.Sprintf("%s %d %ss are %s", text, r.TooOld, noun, remedy)
+	text := servableText(s, r, noun)
+	add := func(count int, why string) {
+		if count == 1 {
+			text += fmt.Sprintf(" One %s is %s", noun, why)
+		} else if count > 1 {
+			text += fmt.Sprintf(" %d %ss are %s", count, noun, why)
+		}
 	}
+	add(r.TooOld, "too old to be served; if `stale_if_error` sets that limit, raise it and reload.")
+	add(r.OtherLogin, "withheld because the node's login has changed; until the origin is back, restore the former token, secret or certificate.")
+	return text
 }
 
 // servableText returns a sentence about the entries that clients get, and for how long.

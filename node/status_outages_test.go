@@ -1,6 +1,9 @@
 package node
 
 import (
+	"fmt"
+	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +12,7 @@ import (
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/gossip"
 	"github.com/edgecache/edgecache/internal/model/fault"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -62,6 +66,51 @@ func TestAnOutageCountsTheEntriesThatAreTooOld(t *testing.T) {
 		if !strings.Contains(text, want) || strings.Contains(text, "stale_if_error") != (tooOld > 0) {
 			t.Errorf("%q, want %q", text, want)
 		}
+	}
+}
+
+func TestAnOutageBlamesTheLoginAfterAChangeOfTheIssuer(t *testing.T) {
+	t.Parallel()
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		responds("one", "Cache-Control", map[string]string{"/a": "max-age=3600", "/ticket": "no-cache"}[r.URL.Path])(w, r)
+	}))
+	former, dir := testkit.NewAuthority(t, "former"), t.TempDir()
+	install := func(a *testkit.Certificate) {
+		issued := a.Issue(t, "node")
+		for from, to := range map[string]string{issued.CertFile: "/c.pem", issued.KeyFile: "/c.key"} {
+			text, err := os.ReadFile(from)
+			if err != nil {
+				t.Fatal(err)
+			}
+			testkit.WriteFile(t, dir+to, string(text))
+		}
+	}
+	install(former)
+	n, address := advice{}.open(t, origin.URL, fmt.Sprintf("credentials: separate, tls: {cert: %s/c.pem, key: %[1]s/c.key}", dir))
+	read := func() string {
+		got, _ := exchange(address, "GET /a")
+		return got
+	}
+	exchange(address, "GET /ticket")
+	for range 2 * enoughReads {
+		read()
+	}
+	origin.Close()
+
+	install(testkit.NewAuthority(t, "next"))
+	n.readLogins()
+	got, text := read(), cachedText(&registry.NodeStatus{}, n.cache.Reserves()["api"], registry.KindResponse)
+	if !strings.HasPrefix(got, "502") || !strings.Contains(text, "One response is withheld because the node's login") || strings.Contains(text, "too old") {
+		t.Errorf("clients get %q, and the status says %q", got, text)
+	}
+	n.forecasts.outdated.Store(true)
+	if forecast := fmt.Sprintf("%+v", n.Coverage()); !strings.Contains(forecast, "other_login") || strings.Contains(forecast, "stale_if_error") {
+		t.Errorf("the forecast is %s", forecast)
+	}
+
+	install(former)
+	if n.readLogins(); read() != "200 one" {
+		t.Errorf("with the former issuer, clients get %q", read())
 	}
 }
 

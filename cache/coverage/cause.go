@@ -15,20 +15,21 @@ type Cause string
 
 // The cache finds these.
 const (
-	Absent    Cause = "absent"     // the name does not exist, so the read does not count
-	New       Cause = "first_read" // the copy is from after the moment
-	Missing   Cause = "missing"
-	Failed    Cause = "failed"
-	Purged    Cause = "purged"
-	TooOld    Cause = "too_old"
-	Forbidden Cause = "forbidden"
-	Ticket    Cause = "ticket"
-	Unshared  Cause = "unshared"
-	Ended     Cause = "ended"
-	NoStore   Cause = "no_store"
-	MaxAge    Cause = "max_age"
-	Unsynced  Cause = "unsynced"
-	Unchecked Cause = "unchecked"
+	Absent     Cause = "absent"     // the name does not exist, so the read does not count
+	New        Cause = "first_read" // the copy is from after the moment
+	Missing    Cause = "missing"
+	Failed     Cause = "failed"
+	Purged     Cause = "purged"
+	TooOld     Cause = "too_old"
+	OtherLogin Cause = "other_login"
+	Forbidden  Cause = "forbidden"
+	Ticket     Cause = "ticket"
+	Unshared   Cause = "unshared"
+	Ended      Cause = "ended"
+	NoStore    Cause = "no_store"
+	MaxAge     Cause = "max_age"
+	Unsynced   Cause = "unsynced"
+	Unchecked  Cause = "unchecked"
 )
 
 // PastMirror is the cause of a read with a [traffic.Detour]. It has its answer, but its client's next request would fail.
@@ -61,19 +62,20 @@ const (
 )
 
 var texts = map[Cause]string{
-	New:       "no earlier read had cached the answer",
-	Missing:   "no entry is left: it was invalidated, evicted or too old",
-	Failed:    "the read fails already, and nothing is cached",
-	Purged:    "the entry was invalidated, and nobody has fetched it since",
-	TooOld:    "the entry is older than an outage allows",
-	Forbidden: "the origin or a rule limits how long the entry may be served",
-	Ticket:    "the response forbids its reuse, and may be a ticket, since it has not come twice",
-	Unshared:  "the site's response has no lifetime, so it may be meant for some visitors only",
-	Ended:     "the value has expired in its registry",
-	NoStore:   "the registry says no-store or private",
-	MaxAge:    "the client demands a newer answer than the entry, as with max_age",
-	Unsynced:  "the node is not synced, and is set to refuse lookups then",
-	Unchecked: "memory has no entry, and the disk or the peers were too slow to tell",
+	New:        "no earlier read had cached the answer",
+	Missing:    "no entry is left: it was invalidated, evicted or too old",
+	Failed:     "the read fails already, and nothing is cached",
+	Purged:     "the entry was invalidated, and nobody has fetched it since",
+	TooOld:     "the entry is older than an outage allows",
+	OtherLogin: "another login of the node has fetched the entry, and the origin has not confirmed it since",
+	Forbidden:  "the origin or a rule limits how long the entry may be served",
+	Ticket:     "the response forbids its reuse, and may be a ticket, since it has not come twice",
+	Unshared:   "the site's response has no lifetime, so it may be meant for some visitors only",
+	Ended:      "the value has expired in its registry",
+	NoStore:    "the registry says no-store or private",
+	MaxAge:     "the client demands a newer answer than the entry, as with max_age",
+	Unsynced:   "the node is not synced, and is set to refuse lookups then",
+	Unchecked:  "memory has no entry, and the disk or the peers were too slow to tell",
 
 	unscanned:          "the node has not scanned the whole list, so its links may lead past the mirror",
 	changedList:        "a list has changed and no download has followed it, so its new files may be missing until a build has run",

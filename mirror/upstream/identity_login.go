@@ -24,7 +24,8 @@ func (s *Source) ReadLogin(first string) (changed bool) {
 }
 
 // LoginsOf reads the login of a mirror. Its digest leaves out what changes when the node renews it: the tokens of
-// OAuth2 and of registries, and a certificate's key and dates.
+// OAuth2 and of registries, and a certificate's key and dates. The issuer counts, because two authorities may give one
+// subject to different principals.
 func LoginsOf(o *mirror.Options, first string) (none mirror.Logins, err error) {
 	if !o.Authenticates() {
 		return none, nil
