@@ -239,9 +239,24 @@ func leadsTo(address, listen string) bool {
 	return err == nil && onLoopback(u.Host) && Collide(u.Host, listen)
 }
 
-// mirrorWarnings say where strangers can use an origin through the node.
+// locksVisitorsOut reports whether a web site needs tokens only for a login that may just prove the way through the node.
+func locksVisitorsOut(o *mirror.Options) bool {
+	for name := range o.Headers {
+		if strings.EqualFold(name, "Authorization") || strings.EqualFold(name, "Cookie") { // these replace a visitor's own
+			return false
+		}
+	}
+	key := keyOfLogin(o)
+	return o.Website && !o.IsBackend() && o.OwnCredential() && (key == "tls.cert" || key == "headers")
+}
+
+// mirrorWarnings say where strangers can use an origin through the node, and where the visitors of a site cannot.
 func (c *Config) mirrorWarnings() (warnings []string) {
 	for _, o := range c.MirrorPorts {
+		if locksVisitorsOut(o) {
+			warnings = append(warnings, fmt.Sprintf("registry %s: the node logs in with %s, so visitors without one of http.tokens get 401; "+
+				"if that login gives no rights at the origin, set credentials: separate, and otherwise require_token", o.Name, keyOfLogin(o)))
+		}
 		guarded := o.OwnCredential() || o.ListenTLS.ClientCA != ""
 		if o.Address == "" || o.IsBackend() || guarded || !offLoopback(o.Listen) || o.AdmitsAnyPage() {
 			continue

@@ -78,6 +78,22 @@ func TestAMirrorThatAllCanReachIsAWarning(t *testing.T) {
 	}
 }
 
+func TestASiteWhoseVisitorsNeedTokensIsAWarning(t *testing.T) {
+	const secret = "{X-Api-Key: s3cret-of-the-node}"
+	issued := testkit.NewAuthority(t, "origin").Issue(t, "node")
+	cert := fmt.Sprintf("tls: {cert: %s, key: %s}", issued.CertFile, issued.KeyFile)
+	for keys, want := range map[string]bool{
+		"profile: site, " + cert: true, "profile: site, headers: " + secret: true, "profile: site": false, cert: false,
+		"profile: site, credentials: separate, " + cert: false, "profile: site, require_token: true, " + cert: false,
+		"profile: site, headers: {Authorization: s3cret-of-the-node}": false,
+	} {
+		_, warnings, err := parseMirror(keys, aToken)
+		if got := strings.Contains(fmt.Sprint(warnings), "set credentials: separate"); err != nil || got != want {
+			t.Errorf("%s: %q, %v", keys, warnings, err)
+		}
+	}
+}
+
 func TestThePrintedMirrorCanBeReadAgainAndHasNoSecret(t *testing.T) {
 	cfg, _, err := parseMirror(`headers: {X-Api-Key: s3cret-of-the-node}, rules: [{path: "/a*", ttl: 0s}, {path: "/b*", invalidate: none, status_ttl: {404: 1m}, response_headers: {X-A: ""}}]`, aToken)
 	if err != nil {
