@@ -90,11 +90,13 @@ const (
 	DetailPeer
 	DetailPartial
 	DetailUnsynced
-	DetailFrozen // see [Freeze]
+	DetailFrozen   // see [Freeze]
+	DetailUnshared // a web site's response has no lifetime, so it is stored only for revalidation
+	DetailTicket   // a response may be made for one request, so it is stored only to be compared with the next
 )
 
 // DetailTokens are the tokens of all details, by bit.
-var DetailTokens = append(DetailNames[:], "frozen")
+var DetailTokens = append(DetailNames[:], "frozen", "unshared", "ticket")
 
 // DetailNames are the first of [DetailTokens]. Their number is part of their type, so it cannot grow.
 var DetailNames = [...]string{"stale-while-revalidate", "stale-if-error", "verify-timeout", "invalidated",

@@ -43,6 +43,8 @@ func TestAPassSaysWhatItHasLeftInTheCache(t *testing.T) {
 		{s.URL, "hit ratio: 0 %", "unknown", []string{"--requests", loadFile(t, "/absent/new")}},
 		{s.URL, "the same time", "out of order", []string{"--requests", loadFile(t, loggedRequest(0, "GET /a", 200))}},
 		{s.URL, "A warming pass counts as no read", "pass failed", []string{"--requests", paths}},
+		{s.URL, "To warm from a log, add -H", "counts as no read", []string{"--requests", log}},
+		{s.URL, "A warming pass counts as no read", "real traffic", []string{"--requests", log, "-H", "Cache-Control: edgecache-warm"}},
 		{s.URL, "shop:", "A list has", []string{"--requests", log}},
 		{s.URL, "shop:", "unknown", []string{"--requests", loadFile(t, "/absent")}},
 		{unrelated.URL, "got this pass", "shop:", []string{"--requests", paths}},
@@ -154,6 +156,48 @@ registries:
 		code, out, errs := command(t, s.base, "load", mirror, "--requests", loadFile(t, log), "-c", "1", "--fail", "failed>0", "--timeout", testkit.Patience.String())
 		if code != tc.code || !strings.Contains(out+errs, tc.want) {
 			t.Errorf("hosts %s = %d, want %d and %q:\n%s%s", tc.hosts, code, tc.code, tc.want, out, errs)
+		}
+	}
+}
+
+func TestWhatAPassCallsStoredIsServedInAnOutage(t *testing.T) {
+	t.Chdir(t.TempDir())
+	origin := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/ticket" {
+			w.Header().Set("Cache-Control", "no-cache")
+		} else {
+			http.NotFound(w, r)
+		}
+	}))
+	testkit.WriteFile(t, "edgecache.yaml", twoPorts+strings.ReplaceAll(`
+registries:
+  - {name: api, type: http, address: ORIGIN, listen: "127.0.0.1:0"}
+  - {name: site, type: http, address: ORIGIN, listen: "127.0.0.1:0", profile: site, server_names: [a.test], rules: [{path: /ruled, status_ttl: {404: 1m}}]}
+`, "ORIGIN", strconv.Quote(origin.URL)))
+	s := startServe(t, "--config", "edgecache.yaml")
+	pass := func(name, log string) (int, string) {
+		mirror := regexp.MustCompile(`msg=mirror registry=` + name + ` url=(\S+)`).FindStringSubmatch(s.log.String())[1]
+		code, out, errs := command(t, s.base, "load", mirror, "--requests", loadFile(t, log), "--fail", "failed>0", "--timeout", testkit.Patience.String())
+		return code, strings.Join(strings.Fields(out+errs), " ")
+	}
+	const stored = "not stored: 0 of 1 response stored with status 404"
+	rows := []struct{ mirror, log, want string }{
+		{"api", loggedRequest(0, "GET /absent", 404), stored},
+		{"api", loggedRequest(0, "GET /ticket", 200), "not stored: 1 of 1 response 1 ticket: "},
+		{"site", "a.test:80 " + loggedRequest(0, "GET /absent", 404), "not stored: 1 of 1 response 1 unshared: "},
+		{"site", "a.test:443 " + loggedRequest(0, "GET /ruled", 404), stored},
+		{"site", "a.test:80 " + loggedRequest(0, "GET /ruled", 404), stored},
+	}
+	for _, row := range rows {
+		if code, out := pass(row.mirror, row.log); code != cli.ExitDone || !strings.Contains(out, row.want) || row.want != stored && strings.Contains(out, "stored with") {
+			t.Errorf("%+v: %d %s", row, code, out)
+		}
+	}
+	origin.Close()
+	for _, row := range rows {
+		asClients := strings.NewReplacer(":443 ", " ", ":80 ", " ").Replace(row.log)
+		if code, out := pass(row.mirror, asClients); (code == cli.ExitDone) != (row.want == stored) {
+			t.Errorf("in the outage, %+v: %d %s", row, code, out)
 		}
 	}
 }

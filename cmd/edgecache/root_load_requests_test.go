@@ -114,7 +114,7 @@ func TestAReplayTellsTheHitRatioAtThePaceOfTheLog(t *testing.T) {
 		log += loggedRequest(minute, "GET /a", 200)
 	}
 	_, out, errs := command(t, s.URL, "load", s.URL, "--requests", loadFile(t, log), "-c", "1", "--timeout", testkit.Patience.String())
-	for _, want := range []string{"75 % of 4 reads", "about 25 % at the log's own pace", "20 % if each request with a query", "line 2: ", "shop: all would be answered", "the last part of the log"} {
+	for _, want := range []string{"75 % of 4 reads", "about 25 % at the log's own pace", "20 % if each request with a query", "line 2: ", "shop: all would be answered", "real traffic"} {
 		if !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
 			t.Errorf("no %q in\n%s%s", want, out, errs)
 		}
@@ -202,6 +202,7 @@ func TestOnlyAPassOverAListSaysThatItWarms(t *testing.T) {
 		"edgecache-warm":           {loadFile(t, "/a\n")},
 		"no-cache, edgecache-warm": {loadFile(t, "/a\n"), "-H", "cache-control: no-cache"},
 		"":                         {loadFile(t, loggedRequest(0, "GET /a", 200))},
+		"edgecache-warm, no-cache": {loadFile(t, loggedRequest(0, "GET /a", 200)), "-H", "Cache-Control: edgecache-warm, no-cache"},
 	} {
 		command(t, s.URL, append([]string{"load", s.URL, "--once", "--timeout", testkit.Patience.String(), "--requests"}, args...)...)
 		if got := <-said; got != want {

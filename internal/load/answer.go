@@ -34,7 +34,7 @@ type answer struct {
 	told     bool  // it has a Cache-Status
 	expired  bool  // the cache asked although it had a copy
 	stored   bool  // the cache says that it has this answer
-	unstored bool  // the cache had no copy, and has kept none
+	unstored bool  // the cache had no copy and has kept none, or it has one that it serves to nobody
 	ttl      int64 // seconds for which it stays fresh; 0 if it does not say
 
 	bodiless bool // it answers a HEAD
@@ -187,6 +187,9 @@ func is(text []byte, word string) bool {
 // old although its TTL has not ended, for instance after an invalidation.
 var old = []string{"stale-", "verify-timeout", "invalidated", "empty-unconfirmed", "unsynced", "frozen"}
 
+// forNobody are the details of edgecache for a stored answer that is no hit later, and that no outage serves.
+var forNobody = []string{"unshared", "ticket"}
+
 // cacheStatus reads the header of RFC 9211. If several caches took part, the last one counts, since it
 // is the nearest. A handler is none: whether it ran says nothing about calls to the origin.
 func (a *answer) cacheStatus(value []byte) {
@@ -204,6 +207,11 @@ func (a *answer) cacheStatus(value []byte) {
 	hadNone := a.asked && !a.expired && !has("fwd=request")
 	a.unstored = hadNone && !has("stored") && !has("collapsed")
 	a.stored = has(" hit") || has(";hit") || has("stored") || has("collapsed") || has("fwd-status=304")
+	for _, word := range forNobody {
+		if strings.Contains(detail, word) {
+			a.unstored, a.detail = true, append(a.detail[:0], word...)
+		}
+	}
 	a.ttl = 0
 	if _, ttl, ok := strings.Cut(facts, "ttl="); ok {
 		ttl, _, _ = strings.Cut(ttl, ";")

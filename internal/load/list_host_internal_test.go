@@ -20,6 +20,7 @@ func TestEachFormatKeepsItsHost(t *testing.T) {
 		"a.test": {
 			logLines["Caddy"], logLines["Caddy's console"], logLines["HAProxy"], logLines["ALB"], logLines["ALB's JSON"], logLines["host before the request"],
 			`a.test:443 ` + common + browser, // Apache's vhost_combined
+			`a.test:80 ` + common,
 			`A.Test ` + common,
 			`Oct 10 13:55:30 lb.example nginx: a.test ` + common,
 			`10.0.0.1 a.test jo.doe ` + when + loggedRequest + ` 200 5`,

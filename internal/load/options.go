@@ -203,12 +203,19 @@ func (o *Options) KeepsHosts() bool {
 	return o.List.hosts || o.List.Log && o.List.host != ""
 }
 
-// warms reports whether the test is one pass over a list. Unlike a log, that says nothing of what clients read.
-func (o *Options) warms() bool { return o.Once && (o.List == nil || !o.List.Log) }
+// warms reports whether the test is one pass that says nothing of what clients read. A log does say
+// that, unless the user sends the directive.
+func (o *Options) warms() bool {
+	return o.Once && (o.List == nil || !o.List.Log || o.hasWarmingDirective())
+}
+
+func (o *Options) hasWarmingDirective() bool {
+	return strings.Contains(strings.Join(o.Header["Cache-Control"], ","), headers.Warming)
+}
 
 // header returns that of the reads, which tells a node to leave a warming pass out of its forecast.
 func (o *Options) header() http.Header {
-	if !o.warms() {
+	if !o.warms() || o.hasWarmingDirective() {
 		return o.Header
 	}
 	h := overlay(http.Header{}, o.Header)

@@ -11,6 +11,7 @@ import (
 // A Pass says what a cache made of the reads in one pass over a list.
 type Pass struct {
 	Complete bool    `json:"complete"` // each request of the list was sent
+	Warms    bool    `json:"warms"`    // the forecast of a node leaves its reads out
 	Reads    uint64  `json:"reads"`    // also those that failed
 	Told     uint64  `json:"told"`     // answers with a Cache-Status; no others can count below
 	Hits     uint64  `json:"hits"`
@@ -21,7 +22,7 @@ type Pass struct {
 	StoredStatuses map[int]uint64 `json:"stored_statuses"` // reads with a stored answer, by each status other than 2xx
 
 	Passed    uint64            `json:"passed"`     // hits of reads that passed the cache in the log; they are not in Copies and LogHits
-	NotStored map[string]uint64 `json:"not_stored"` // reads that left no copy, by the detail of Cache-Status, or "failed"
+	NotStored map[string]uint64 `json:"not_stored"` // reads that left no copy to serve, by the detail of Cache-Status, or "failed"
 }
 
 // mostFollowed bounds the URLs whose copies a replay follows.
@@ -71,8 +72,7 @@ func (r *replay) count(q *request, method, host string, a *answer) {
 			why = "unknown"
 		}
 		r.pass.NotStored[why]++
-	}
-	if a.stored && a.status/100 != 2 {
+	} else if a.stored && a.status/100 != 2 {
 		r.pass.StoredStatuses[a.status]++
 	}
 	r.pass.Told++
@@ -122,6 +122,7 @@ func (r *replay) result(o *Options, of *Result) *Pass {
 	if o.List != nil {
 		all = o.List.Requests
 	}
+	p.Warms = o.warms()
 	p.Complete, p.Copies = r.sent >= all, p.Copies-min(p.Copies, r.early)
 	if o.List != nil && o.List.SpanS > 0 {
 		p.Speed = r.reached.Seconds() / max(of.Seconds, 1e-3)

@@ -295,7 +295,19 @@ func (c *conn) beginStored(status int, lines string, h *head, a *registry.Answer
 		c.line("Cache-Control", "no-store")
 	}
 	c.number("Age", int64((h.Age+max(a.Age, 0))/time.Second))
+	a.Details |= detailOf(h.Audience)
 	c.out = append(headers.AppendCacheStatus(append(c.out, "Cache-Status: "...), a), "\r\n"...)
+}
+
+// detailOf marks the responses that are stored for nobody, since `stored` alone would promise them for an outage.
+func detailOf(a mirror.Audience) registry.Details {
+	switch a {
+	case mirror.ForRevalidation:
+		return registry.DetailUnshared
+	case mirror.ForOneRequest:
+		return registry.DetailTicket
+	}
+	return 0
 }
 
 // describeExchange adds Date and the like. A client whose request has reached the origin from this

@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/cmd/edgecache/internal/cli/report"
 	"github.com/edgecache/edgecache/internal/base/term"
 	"github.com/edgecache/edgecache/internal/load"
+	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -88,6 +89,8 @@ var notStoredBecause = map[string]string{
 	"status":      "a response with this status is not stored",
 	"stream":      "the response is a stream",
 	"size":        "the response is too large",
+	"unshared":    "the site's response has no lifetime, so an outage serves at most the stranger's copy; see a rule's `ttl` and `status_ttl`",
+	"ticket":      "the response forbids its reuse, so an outage serves it only after it has come twice",
 	"failed":      "see the table of failures",
 	"unknown":     "Cache-Status gives no reason",
 }
@@ -169,8 +172,9 @@ func printPass(g *cli.Globals, r *load.Result, forecasts []registry.Coverage) {
 		return
 	}
 	about := "A warming pass counts as no read, so it describes the reads of other clients."
-	if r.List != nil && r.List.Log {
-		about = "It treats the replay as real traffic, and describes an outage during the last part of the log."
+	if !r.Pass.Warms {
+		about = "It treats the replay as real traffic, and describes an outage during the node's last reads, so what those have cached counts as failing. " +
+			"To warm from a log, add -H 'Cache-Control: " + headers.Warming + "'."
 	}
 	term.WriteWrapped(g.Stdout, "That is the forecast of "+term.Clean(load.ShownURL(g.Address))+". "+about)
 }
