@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/cache/coverage"
@@ -499,6 +500,8 @@ func (c *Cache) Reserves() map[string]*Reserve {
 	if tooMany {
 		return all
 	}
+	// If a registry ignores case, memory may have several spellings of a name. They count once.
+	served, tooOld := foldedNames{}, foldedNames{}
 	for e := range c.mem.all() {
 		u := us.byName[e.key.Registry]
 		if u == nil || e.rec == nil || staysInMemory(e.rec) {
@@ -512,14 +515,33 @@ func (c *Cache) Reserves() map[string]*Reserve {
 		case v.Servable():
 			end := c.times.wall(now - v.Age + age).UTC()
 			all[u.Name].Add(Reserve{Records: 1, First: end, Last: end})
+			if served.repeats(u, e.key.Name) {
+				all[u.Name].Records--
+			}
 		case by == "expiry", facts.Invalidated == registry.ModeHard: // no setting brings it back
 		case u.can.Exact && u.disowns(e.rec):
 			all[u.Name].OtherLogin++
 		case !u.can.Exact || !mirror.IsNegative(e.rec):
-			all[u.Name].TooOld++
+			if !tooOld.repeats(u, e.key.Name) {
+				all[u.Name].TooOld++
+			}
 		}
 	}
 	return all
+}
+
+// foldedNames is a set of names in lower case, of registries that ignore case.
+type foldedNames map[registry.Key]bool
+
+// repeats adds a name, and reports whether the set had it in another spelling.
+func (s foldedNames) repeats(u *upstream, name string) bool {
+	if !u.can.FoldCase {
+		return false
+	}
+	key := registry.Key{Registry: u.Name, Name: strings.ToLower(name)}
+	had := s[key]
+	s[key] = true
+	return had
 }
 
 // PolledFor returns the registries that are polled because nobody follows a feed,

@@ -44,6 +44,26 @@ func TestAReserveEndsWhenLookupsBeginToFail(t *testing.T) {
 	})
 }
 
+func TestAReserveCountsTheSpellingsOfANameOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := registrytest.NewFake("r")
+		f.Put("PAY", instance("a"))
+		r := unwatched("r", caseless{f})
+		r.Overrides.StaleIfError = new(2 * time.Hour)
+		c := open(t, hourly, r)
+		wantAnswer(t, c, query("PAY"), "a")
+		wantAnswer(t, c, query("pay"), "a")
+		f.SetError(errRefused)
+		if got := c.Reserves()["r"]; got.Records != 1 {
+			t.Errorf("%+v", got)
+		}
+		time.Sleep(2*time.Hour + time.Second)
+		if got := c.Reserves()["r"]; got.Records != 0 || got.TooOld != 1 {
+			t.Errorf("after the end: %+v", got)
+		}
+	})
+}
+
 func TestAValueThatHasExpiredAtItsRegistryIsNotTooOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		directives := registry.NoWishes
