@@ -130,7 +130,8 @@ func (c *cluster) replaceAll(stop func(*member)) int {
 	return 100 - percentUp(len(c.readAll(all, inTurn, c.members...)), len(all))
 }
 
-// bodiesOnADisk is how many large bodies fit on the disk of a [clusterSize], for each unit of its scale.
+// bodiesOnADisk is about how many large bodies fit on the disk of a [clusterSize], for each unit of its scale.
+// A few less do, because store.max_bytes counts whole blocks, also those of Pebble's logs.
 const bodiesOnADisk = 94
 
 func (c *cluster) playRoomInTurn() { c.figures[hitsInTurn] = c.hitsWithFullDisks(inTurn) }
