@@ -52,6 +52,7 @@ type story struct {
 	editions []edition // the last is the current one
 	gone     int       // how many of them are replaced by a write or withdrawn
 	informed []*node   // which must know of that by now
+	written  int       // the edition of the last write
 	links    int       // how many it has followed that work only once
 	ended    bool
 }
@@ -295,7 +296,7 @@ func (s *story) read(n *node, q twinRequest) bool {
 		p.alike = func() []reply { return s.formsAt(q, s.editions[len(s.editions)-1]) }
 		p.earlier = func() (gone, held []reply) {
 			for i, e := range s.editions {
-				if i < s.gone {
+				if i < s.written || i < s.gone && e.withdrawn == 0 { // a refusal removes no stored refusal
 					gone = append(gone, s.formsAt(q, e)...)
 				} else if s.shared() || e.withdrawn != 0 {
 					held = append(held, s.heldAt(q, e, p.outage)...)
@@ -345,7 +346,8 @@ func (s *story) send(n *node, q twinRequest) {
 	})
 	if e := s.editions[len(s.editions)-1]; s.takes(q.to(s.ctx, "origin"), e) {
 		s.editions = append(s.editions, e.after(q.method))
-		s.gone, s.informed = len(s.editions)-1, append(s.members(), n)
+		s.written = len(s.editions) - 1
+		s.gone, s.informed = s.written, append(s.members(), n)
 	}
 }
 
