@@ -41,7 +41,7 @@ func targetAt(path string) (target, error) {
 		tool = nil
 	}
 	// The bundle of a project lies beside its main, which may be far below the folder.
-	if p, err := readProject(module); script.IsPath(module) && err == nil && p.File != "" {
+	if p, err := readProject(module); err == nil && p.File != "" && (script.IsPath(module) || isSamePath(module, p.Entry)) {
 		b.dir, b.source, tool = p.Dir, p.Entry, &bundler
 	}
 	t := target{module: module}
