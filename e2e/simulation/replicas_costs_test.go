@@ -31,8 +31,9 @@ func TestAJoinAndADeathReadEntriesInBatches(t *testing.T) {
 			d.settle()
 			// Up to three members offer an entry, some of them twice, and each offer is looked up at both ends.
 			// A replica reads an entry alone only if two members send it at the same time.
+			// The scheduler decides how many offers share a call, so only the mean size of a batch is bounded.
 			alone, together, batches := d.reads()
-			if alone > len(names)/5 || together < len(names) || together > 8*len(names) || batches > len(names)/4 {
+			if alone > len(names)/5 || together < len(names) || together > 8*len(names) || batches > together/4 {
 				t.Errorf("%s with %d entries: %d were read alone, and %d in %d batches", event, len(names), alone, together, batches)
 			}
 			d.wantCopies(2, names)
