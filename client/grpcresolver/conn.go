@@ -32,7 +32,7 @@ func (c *conn) run(ctx context.Context) {
 		// begin with one, most give callers a reason of their own, which says nothing.
 		if len(now.endpoints) > 0 || now.known && told {
 			// An error would only ask for another try.
-			_ = c.cc.UpdateState(resolver.State{Addresses: addresses(now.endpoints), Endpoints: now.endpoints})
+			_ = c.cc.UpdateState(resolver.State{Addresses: mainAddresses(now.endpoints), Endpoints: now.endpoints})
 			told = true
 		}
 		if now.reason != nil {
@@ -46,8 +46,8 @@ func (c *conn) run(ctx context.Context) {
 	}
 }
 
-// addresses returns the endpoints for balancers that know only addresses.
-func addresses(endpoints []resolver.Endpoint) []resolver.Address {
+// mainAddresses returns the endpoints for balancers that know only addresses.
+func mainAddresses(endpoints []resolver.Endpoint) []resolver.Address {
 	out := make([]resolver.Address, 0, len(endpoints))
 	for _, e := range endpoints {
 		a := e.Addresses[0]

@@ -9,7 +9,7 @@ go 1.26.0
 replace github.com/edgecache/edgecache => ../../
 
 require (
-	github.com/edgecache/edgecache v0.0.0-20261228115454-019b8db889d1
+	github.com/edgecache/edgecache v0.0.0-20270108125252-4eaefb6ad50f
 	go.uber.org/goleak v1.3.0
 	google.golang.org/grpc v1.85.0
 )

@@ -3,6 +3,7 @@ package grpcresolver
 import (
 	"math"
 	"net"
+	"net/netip"
 	"net/url"
 	"reflect"
 	"slices"
@@ -14,6 +15,8 @@ import (
 	"google.golang.org/grpc/resolver"
 
 	"github.com/edgecache/edgecache/client"
+	"github.com/edgecache/edgecache/internal/model/addresses"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // FromEndpoint returns the instance behind an endpoint, with its zone, version,
@@ -58,12 +61,25 @@ func endpoint(in *client.Instance, address string, instances int) resolver.Endpo
 		Addresses:  []resolver.Address{{Addr: address}},
 		Attributes: attributes.New(instanceKey{}, instance{in}),
 	}
+	if other := otherFamily(in); other.IsValid() {
+		_, port, _ := net.SplitHostPort(address) // the main address is an IP address too
+		e.Addresses = append(e.Addresses, resolver.Address{Addr: net.JoinHostPort(other.String(), port)})
+	}
 	w := 1.0
 	if in.Weight != nil {
 		w = *in.Weight
 	}
 	hundredths := min(math.Round(w*100), float64(math.MaxUint32/instances))
 	return weight.Set(e, weight.EndpointInfo{Weight: uint32(max(hundredths, 1))})
+}
+
+// otherFamily returns the second address of a dual-stack instance, by the rule of the node's DNS.
+func otherFamily(in *client.Instance) netip.Addr {
+	endpoints := []registry.Endpoint{{Address: in.Address, Port: in.Port, URL: in.URL}}
+	for _, e := range in.Endpoints {
+		endpoints = append(endpoints, registry.Endpoint(e))
+	}
+	return addresses.OtherFamily(&registry.Instance{Endpoints: endpoints})
 }
 
 // grpcMarks are the ways in which registries mark an endpoint for gRPC, the surest first. Many give

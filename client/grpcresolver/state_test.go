@@ -39,6 +39,18 @@ func TestEndpointsHaveWhatBalancersChooseBy(t *testing.T) {
 	}
 }
 
+func TestADualStackInstanceIsOneEndpointWithBothAddresses(t *testing.T) {
+	t.Parallel()
+	n := startFake(t, web(0, `{"id":"a","address":"10.0.0.1","port":80,"endpoints":[{"name":"http","port":80},{"name":"grpc","port":90},`+
+		`{"name":"http_ipv6","address":"fd00::1","port":80},{"name":"grpc_ipv6","address":"fd00::1","port":90}]}`))
+	l, r := resolve(t, at(n), "edgecache:///web")
+	defer r.Close()
+	l.sees(t, "10.0.0.1:90", "")
+	if got := l.state.Endpoints[0].Addresses; len(got) != 2 || got[1].Addr != "[fd00::1]:90" {
+		t.Errorf("the endpoint has %v, want [fd00::1]:90 as its second address", got)
+	}
+}
+
 func TestAnEndpointForGRPCIsPreferredUnlessTheTargetNamesAPort(t *testing.T) {
 	t.Parallel()
 	n := startFake(t, web(0,
