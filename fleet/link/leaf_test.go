@@ -42,6 +42,17 @@ func TestATokenGoesOnlyToAParentWithTheRightCertificate(t *testing.T) {
 	l.awaitParent(t, "core")
 }
 
+func TestALeafFollowsItsRenewedAuthority(t *testing.T) {
+	t.Parallel()
+	old, next := testkit.NewAuthority(t, "old"), testkit.NewAuthority(t, "next")
+	cert := next.Issue(t, "core")
+	p := openParent(t, "core", func(_ *parent, o *link.ParentSetup) { o.Policy.TLS = link.TLS{Cert: cert.CertFile, Key: cert.KeyFile} })
+	l := openLeaf(t, "leaf", withToken(t, link.ParentOptions{Address: []string{p.Addr()}, CA: old.CertFile}, "good"))
+	l.awaitProblem(t, "which this leaf does not trust")
+	testkit.WriteFile(t, old.CertFile, string(next.CertPEM))
+	l.awaitParent(t, "core")
+}
+
 func TestAParentThatDoesNotKnowLeavesIsCalledOlder(t *testing.T) {
 	t.Parallel()
 	old, err := transport.New(transport.Options{Listen: "127.0.0.1:0"})

@@ -4,7 +4,10 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"encoding/pem"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -132,6 +135,20 @@ func TestInventedKeysRarelyReachTheIssuer(t *testing.T) {
 	callers.Wait()
 	if asked := i.Asked(); asked > 6 {
 		t.Errorf("200 tokens with invented keys made %d requests to the issuer", asked)
+	}
+}
+
+func TestARenewedAuthorityVerifiesTheIssuer(t *testing.T) {
+	t.Parallel()
+	i := oidctest.New(t)
+	front := httptest.NewTLSServer(http.RedirectHandler(i.URL+"/keys", http.StatusFound))
+	t.Cleanup(front.Close)
+	file := testkit.NewAuthority(t, "old").CertFile
+	v := open(t, i, func(o *oidc.Options) { o.JWKS, o.CAFile = front.URL, file })
+	testkit.Until(t, "the issuer is refused", func() bool { return strings.Contains(v.Fault(), "unknown authority") })
+	testkit.WriteFile(t, file, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: front.Certificate().Raw})))
+	if !valid(v, i.Sign(t, nil)) {
+		t.Errorf("the token is not valid: %s", v.Fault())
 	}
 }
 

@@ -2,6 +2,7 @@ package acme
 
 import (
 	"crypto/x509"
+	"encoding/pem"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -47,4 +48,27 @@ func TestARenewalNamesWhatItReplacesUnlessTheAuthorityRefusesThat(t *testing.T) 
 	testkit.Until(t, "the authority has seen a replacement", func() bool { return strings.Contains(ca.Output(), "is a replacement of") })
 	order("a renewal by another account", t.TempDir(), renewed)
 	order("the renewal of an unknown certificate", account, testkit.NewAuthority(t, "other").Issue(t, shop).TLS.Leaf)
+}
+
+func TestARenewedFileOfRootsVerifiesTheDirectory(t *testing.T) {
+	t.Parallel()
+	var asked atomic.Bool
+	directory := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked.Store(true) }))
+	t.Cleanup(directory.Close)
+	old := testkit.NewAuthority(t, "old")
+	o := Options{Directory: directory.URL, CA: old.CertFile}
+	roots, err := o.roots(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := openAuthority(o, roots, t.TempDir())
+	defer a.close()
+	leaf := old.Issue(t, shop).TLS.Leaf
+	if a.wantsRenewal(t.Context(), leaf); asked.Load() {
+		t.Fatal("the node has asked a directory that it does not trust")
+	}
+	testkit.WriteFile(t, o.CA, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: directory.Certificate().Raw})))
+	if a.wantsRenewal(t.Context(), leaf); !asked.Load() {
+		t.Error("the node has not asked the directory")
+	}
 }
