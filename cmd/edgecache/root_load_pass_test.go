@@ -91,7 +91,13 @@ func TestALoadTestThatOnlyFailsGetsAHint(t *testing.T) {
 	plain, secure := httptest.NewServer(refuse), httptest.NewTLSServer(refuse)
 	defer plain.Close()
 	defer secure.Close()
-	for url, want := range map[string]string{plain.URL: "token is never sent", secure.URL: "--ca", "http://" + secure.Listener.Addr().String(): "try https://"} {
+	hangsUp := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer hangsUp.Close()
+	for url, want := range map[string]string{
+		plain.URL: "token is never sent", secure.URL: "--ca", hangsUp.URL: "count at least --timeout for 1 request that failed",
+		"http://" + secure.Listener.Addr().String(): "try https://",
+		"https://" + plain.Listener.Addr().String(): "begin its address with http://",
+	} {
 		if _, out, errs := command(t, plain.URL, "load", url, "--once", "-c", "1", "--timeout", testkit.Patience.String()); !strings.Contains(out+errs, want) {
 			t.Errorf("load %s, without %q:\n%s%s", url, want, out, errs)
 		}

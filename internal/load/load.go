@@ -131,6 +131,9 @@ func unreached(callers []*caller, nodes int) error {
 			if _, untrusted := errors.AsType[*tls.CertificateVerificationError](c.unreached); untrusted {
 				return fmt.Errorf("connect to %s: %w; --ca names the authority to trust", c.server().address, c.unreached)
 			}
+			if _, plain := errors.AsType[tls.RecordHeaderError](c.unreached); plain {
+				return fmt.Errorf("connect to %s: it does not speak TLS; begin its address with http://", c.server().address)
+			}
 			return fmt.Errorf("connect to %s: %w", c.server().address, c.unreached)
 		}
 	}

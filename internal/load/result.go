@@ -89,6 +89,7 @@ type Figures struct {
 	PerSecond  float64           `json:"per_second"` // answers
 	Latency    Latency           `json:"latency_ms"`
 	Failed     uint64            `json:"failed"`
+	Lost       uint64            `json:"lost"` // those of Failed without an answer, whose latency is at least the timeout
 	Failures   []Failure         `json:"failures"`
 	Unanswered uint64            `json:"unanswered"` // requests that were due, and had no answer when the test ended; not in Count
 	Stale      uint64            `json:"stale"`      // old answers
@@ -161,7 +162,7 @@ func newLatency(h *hdrhistogram.Histogram) Latency {
 // figures returns the numbers of a tally.
 func (t *tally) figures(seconds float64) Figures {
 	f := Figures{Latency: newLatency(t.latency), Failures: []Failure{}, Stale: t.staleAll, StaleBy: t.stale, Asked: t.asked, OldestS: t.oldest}
-	f.Count, f.Unanswered = uint64(t.latency.TotalCount()-t.unanswered), uint64(t.unanswered)
+	f.Count, f.Lost, f.Unanswered = uint64(t.latency.TotalCount()-t.unanswered), uint64(t.lost), uint64(t.unanswered)
 	for r, failed := range t.failed {
 		f.Failed += failed.count
 		f.Failures = append(f.Failures, Failure{Reason: r.String(), Count: failed.count, Name: failed.example.String()})
@@ -170,7 +171,7 @@ func (t *tally) figures(seconds float64) Figures {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), strings.Compare(a.Reason, b.Reason))
 	})
 	if seconds > 0 {
-		f.PerSecond = math.Round(float64(f.Count-uint64(t.lost))/seconds*10) / 10
+		f.PerSecond = math.Round(float64(f.Count-f.Lost)/seconds*10) / 10
 	}
 	return f
 }

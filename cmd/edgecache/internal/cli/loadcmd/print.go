@@ -173,6 +173,9 @@ func loadNotes(r *load.Result) (notes []string) {
 	if uint64(r.Unanswered) > few {
 		notes = append(notes, term.Plural(int(r.Unanswered), "request")+" had no answer when the test ended")
 	}
+	if r.All.Lost > 0 {
+		notes = append(notes, "the latencies count at least --timeout for "+term.Plural(int(r.All.Lost), "request")+" that failed without an answer")
+	}
 	if r.FellBehind() {
 		notes = append(notes, "the test fell "+latencyText(r.BehindS*1e3)+" behind its schedule, so the server got less load than was asked for")
 	}
