@@ -65,13 +65,13 @@ func TestTheWrongSchemeIsNamed(t *testing.T) {
 		if code, _, errs := command(t, "https://"+host, "status", "--ca", cert); code != 0 {
 			t.Errorf("status over TLS = %d, %s", code, errs)
 		}
-		says(t, http, "speaks TLS: --address https://"+host+" expected")
-		says(t, host, "speaks TLS: --address https://"+host+" expected")
+		says(t, http, "speaks TLS: https://"+host+" expected")
+		says(t, host, "speaks TLS: https://"+host+" expected")
 		says(t, "https://"+host, "--ca names the file of the authority")
 	})
 	t.Run("a port without", func(t *testing.T) {
 		http := runNode(t, twoPorts, func(c *config.Config) { c.Node.DataDir = "" })
-		says(t, "https://"+strings.TrimPrefix(http, "http://"), "does not speak TLS; --address "+http)
+		says(t, "https://"+strings.TrimPrefix(http, "http://"), "does not speak TLS; "+http)
 	})
 }
 

@@ -35,7 +35,7 @@ func (g *Globals) Explain(address string, err error) error {
 		if wrong := wrongPlainPort(address, host); wrong != nil {
 			return wrong
 		}
-		return fmt.Errorf("%s does not speak TLS; --address http://%s asks it without, and would send a token unencrypted", address, host)
+		return fmt.Errorf("%s does not speak TLS; http://%s asks it without, and would send a token unencrypted", address, host)
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
 		return fmt.Errorf("cannot reach a node at %s: %w; is `edgecache serve` running there? (--config, --address or EDGECACHE_ADDR name another admin port)", address, op.Err)
@@ -52,7 +52,7 @@ func (g *Globals) Explain(address string, err error) error {
 			return fmt.Errorf("%s: %w (--ca names the file of the authority)", address, e.Err)
 		}
 		if hangsUpOnPlainHTTP(address, e) && speaksTLS(address) {
-			return fmt.Errorf("%s speaks TLS: --address https://%s expected (--ca names the file of its authority)", address, host)
+			return fmt.Errorf("%s speaks TLS: https://%s expected (--ca names the file of its authority, and so does the node's --config)", address, host)
 		}
 		return fmt.Errorf("%s: %w", address, e.Err)
 	}
