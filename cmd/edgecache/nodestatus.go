@@ -166,9 +166,9 @@ func printFlaws(w io.Writer, registries []registry.RegistryStatus) {
 
 func printMirrors(w io.Writer, mirrors []registry.MirrorStatus) {
 	for _, m := range mirrors {
-		line, joint := fmt.Sprintf("mirror %s: %s", m.Name, report.Reach(&m)), "; bypassed for"
+		line, joint := fmt.Sprintf("mirror %s: %s", m.Name, report.Reach(&m)), "; bypassed"
 		for _, reason := range report.PassReasons(&m) {
-			line, joint = fmt.Sprintf("%s%s %s %d", line, joint, reason, m.Passed[reason]), ","
+			line, joint = fmt.Sprintf("%s%s %d for %s", line, joint, m.Passed[reason], reason), ","
 		}
 		term.WriteWrapped(w, term.Clean(line))
 		printServers(w, &m)
