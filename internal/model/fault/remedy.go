@@ -8,7 +8,7 @@ import (
 // remedies has no row for [Unknown], because a guess sends the operator the wrong way.
 var remedies = map[Cause]string{
 	ConnectionRefused:  "start the {server}, let this node through its firewall, or correct {address}",
-	ConnectionClosed:   "see that the {server} is not restarting or overloaded, and check the scheme and the port in {address}",
+	ConnectionClosed:   "see that the {server} is not restarting, overloaded or at its limit of connections, and check the scheme and the port in {address}",
 	NoRoute:            "repair the network to the {server}, or correct {address}",
 	DNS:                "correct the host in {address}, or this machine's DNS",
 	Timeout:            "see that the {server} does not hang, and that firewalls let this node through to {address}",
