@@ -131,6 +131,37 @@ func TestTheTrialOfAFilterComparesWeights(t *testing.T) {
 	}
 }
 
+func TestTheTrialOfAFilterSaysWhyItFailsAndQuotesNoRequest(t *testing.T) {
+	testkit.WithoutRace(t) // it compiles the engine of scripts
+	script := func(first string) []filter.Options {
+		o := filter.Defaults()
+		o.Name = "f"
+		o.Plugin = testkit.Files(t, "f.js", "/* edgecache {name: f, kind: filter, needs: {headers: [x-tenant]}} */\n"+
+			"export function filter(all, {headers: {'x-tenant': tenant}}) {\n"+first+"\nreturn all }")
+		return []filter.Options{o}
+	}
+	h, err := plugins.NewHost(script(""), plugins.HostOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer h.Close()
+	rec := (&held{}).Sample(1, func(k registry.Key) bool { return k.Name == "s1" })[0]
+	if err := h.Filters()[0].Filter.Filter(listedRequest{"hunter2"}, rec, &registry.Selection{All: true}); err != nil {
+		t.Fatal(err)
+	}
+	for first, want := range map[string]string{
+		`if (tenant) all.none.ring;`:                                            "TypeError: cannot read property 'ring' of undefined",
+		`if (tenant) throw new Error(tenant);`:                                  "Error: trial",
+		`if (tenant?.length > 5) null[tenant];`:                                 "TypeError; its message may quote the request",
+		`if (tenant?.length > 5) null[tenant]; else if (tenant) all.none.ring;`: "TypeError; its message may quote the request",
+	} {
+		got := try(t, h, script(first), nil, 0)
+		if !strings.Contains(got, "s1 (guest: f.js:3:") || !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
+			t.Errorf("%s: refusal %q, want %q", first, got, want)
+		}
+	}
+}
+
 // keeping returns a filter whose module keeps the instances of a mask, whatever the request.
 func keeping(t *testing.T, mask uint64, needs string) []filter.Options {
 	t.Helper()

@@ -162,7 +162,7 @@ func (t *comparing) compare(ctx context.Context, rec *registry.Record, attrs reg
 		return
 	}
 	if was := t.old.answer(rec, attrs); !was.failed {
-		t.judge(rec.Key, request, was, t.next.answer(rec, attrs), tally)
+		t.judge(rec.Key, request, was, t.next.explained(rec, attrs), tally)
 	}
 }
 

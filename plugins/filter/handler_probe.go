@@ -95,7 +95,7 @@ func (c *probeCall) Fetch(ctx context.Context, r *web.Request) (*web.Response, e
 	return resp, err
 }
 
-// String has only the kind of a failure, because its text may quote the request.
+// String has only the outline of a failure, because its text may quote the request.
 func (r *response) String() string {
 	if r.err == nil && r.status == 0 {
 		return "admitted"
@@ -104,7 +104,7 @@ func (r *response) String() string {
 		return fmt.Sprintf("status %d, %d bytes", r.status, r.length)
 	}
 	if f, ok := errors.AsType[*guest.Failure](r.err); ok {
-		return f.Kind
+		return f.Outline()
 	}
 	return "no response"
 }

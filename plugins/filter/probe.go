@@ -16,6 +16,7 @@ import (
 // A probed is what a filter makes of a record.
 type probed struct {
 	text      string
+	reason    string           // the whole text of a failure, which may quote the request
 	got       *registry.Record // with the instances that the client gets; nil: it is denied, or the call has failed
 	hidden    bool             // the client is denied, or gets none of the instances
 	overruled bool             // the verdict leaves no instance, so min_keep gives the client all
@@ -57,9 +58,21 @@ func (p *probe) answer(rec *registry.Record, attrs registry.Attrs) (out probed) 
 	}
 	f := guest.Fail("trap", err)
 	errors.As(err, &f)
-	out = probed{text: f.Kind, failed: true, overran: f.Kind == "deadline"}
+	out = probed{text: f.Outline(), reason: f.Kind + ": " + f.Reason(), failed: true, overran: f.Kind == "deadline"}
 	if _, sampled := attrs.(*sample); !sampled { // the guest may have put a value of the request into its message
-		out.text += ": " + f.Reason()
+		out.text = out.reason
+	}
+	return out
+}
+
+// explained is [probe.answer], with the whole text of a failure that a made-up request causes too.
+// A failure discards the instance, so the second call cannot quote the client's request.
+func (p *probe) explained(rec *registry.Record, attrs registry.Attrs) probed {
+	out := p.answer(rec, attrs)
+	if _, sampled := attrs.(*sample); sampled && out.failed && !out.overran {
+		if again := p.answer(rec, madeUp(p.gen.slots)); again.text == out.text {
+			out.text = again.reason + "; repeated with made-up values in the request"
+		}
 	}
 	return out
 }

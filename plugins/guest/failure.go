@@ -3,6 +3,7 @@ package guest
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -20,6 +21,19 @@ func Fail(kind string, err error) *Failure { return &Failure{Kind: kind, Err: er
 func (f *Failure) Error() string { return f.Err.Error() }
 
 func (f *Failure) Unwrap() error { return f.Err }
+
+// thrownAt matches how the error of a script begins, after the code of a handler: with its place, and its
+// type if that is a standard one. A script may give its errors any other name.
+var thrownAt = regexp.MustCompile(`^(?:[A-Z_]+: )?([\w./@-]+\.[cm]?[jt]sx?:\d+:\d+(?:: (?:Type|Range|Reference|Syntax|URI|Internal)?Error\b)?)`)
+
+// Outline describes a failure without the guest's message, which may quote a client's request.
+func (f *Failure) Outline() string {
+	text := f.Kind
+	if found := thrownAt.FindStringSubmatch(f.Reason()); found != nil {
+		text += ": " + found[1]
+	}
+	return text + "; its message may quote the request, and is not shown"
+}
 
 // explain returns the error of a call, in words for the plugin's author.
 func (i *Instance) explain(err error) error {
