@@ -76,7 +76,7 @@ func (r *clusterReload) stage(ctx context.Context, staged *rollout.Staged) (err 
 	}
 	cfg := r.next.Config.WithModules(n.deployedIn(r.next))
 	if r.next.Modules, err = n.plugins.Load(cfg.PluginSources(), cfg.Filters, r.next.Modules); err != nil {
-		return r.conceal("a plugin's module does not load", err)
+		return r.conceal(notLoaded(r.next.Modules), err)
 	}
 	var confirmed guest.Modules
 	if last := n.reloads.confirmed; last != nil {
@@ -104,6 +104,19 @@ func (r *clusterReload) stage(ctx context.Context, staged *rollout.Staged) (err 
 		staged.Trial, err = r.try(ctx, cfg)
 	}
 	return err
+}
+
+// notLoaded names the plugins that lack a module. Other members may learn their names, as they do from
+// the list of changes, but not the cause, which quotes paths and URLs.
+func notLoaded(modules guest.Modules) string {
+	var names []string
+	for s, m := range modules {
+		if m == nil {
+			names = append(names, s.Kind+" "+s.Name)
+		}
+	}
+	slices.Sort(names)
+	return "the module of " + strings.Join(names, " and of ") + " does not load"
 }
 
 // read makes the node's file the next configuration.

@@ -147,6 +147,10 @@ func TestOneBadFileChangesNobodyAndItsSettingsStayOnItsMember(t *testing.T) {
 			t.Errorf("the report has a setting: %s", text)
 		}
 	}
+	testkit.WriteFile(t, two.file, two.head+strings.Replace(second, "filters: [", "filters: [{name: added, plugin: hunter2.wasm}, ", 1))
+	if r := one.reloadCluster(t, registry.RolloutRequest{}, "refused: two: the module of filter added does not load", nil); strings.Contains(r.Error, "hunter2") {
+		t.Errorf("the report has a setting: %s", r.Error)
+	}
 	if two.reloads.done.Load()+one.reloads.done.Load() > 0 {
 		t.Error("a member has switched")
 	}
