@@ -44,8 +44,8 @@ func NewRules(wanted []string, granted []Grant) (*Rules, error) {
 	r := &Rules{granted: granted, allowed: map[target]string{}}
 	r.routed = slices.ContainsFunc(granted, func(g Grant) bool { return g.route.method != "" })
 	var errs []error
-	add := func(origin string) {
-		errs = append(errs, fmt.Errorf("its manifest asks for http: %q, which the configuration does not grant: allow", origin))
+	add := func(origin, entry, more string) {
+		errs = append(errs, fmt.Errorf("its manifest asks for http: %q, which the configuration does not grant: allow: [%q] would grant it%s", origin, entry, more))
 	}
 	for _, text := range wanted {
 		if text == Any {
@@ -58,11 +58,11 @@ func NewRules(wanted []string, granted []Grant) (*Rules, error) {
 		}
 		r.wanted = append(r.wanted, w)
 		if !slices.ContainsFunc(granted, func(g Grant) bool { return g.covers(w.scheme, w.host, w.port) }) {
-			add(w.text)
+			add(w.text, w.text, "")
 		}
 	}
 	if r.any && len(granted) == 0 {
-		add(Any)
+		add(Any, "https://registry.example.com:8443", `, with the origin of your registry; a script whose manifest has no http asks for "*", which means the origins in allow`)
 	}
 	return r, errors.Join(errs...)
 }
