@@ -3779,7 +3779,7 @@ components:
               calls: {type: integer, description: Of the new version while it was observed.}
               failed: {type: integer}
               warning: {type: string, description: Says that the share of failed calls is higher than before.}
-              outage: {type: boolean, description: "The former version fails these calls too, so the registry is to blame."}
+              outage: {type: boolean, description: "The former version fails these calls too, or the plugin is new and the failures are not its own. The registry may be down, or a setting may be wrong."}
               compiling: {type: string, description: The plugin that the member is compiling.}
               changes: {type: string, description: "The keys and entries that a reload changes, separated by commas."}
               kept: {type: string, description: "Those that have not gone back, because that could restore access."}

@@ -32,7 +32,7 @@ func printTrials(w io.Writer, r *registry.Rollout) error {
 		return err
 	}
 	if printDifferences(w, r) {
-		fmt.Fprintln(w, "\nonly the 20 worst differences of each node are shown")
+		fmt.Fprintln(w, "\neach node reports only its 20 worst differences")
 	}
 	_, err := fmt.Fprintln(w)
 	printWarnings(w, r)
@@ -63,6 +63,10 @@ func printWarnings(w io.Writer, r *registry.Rollout) {
 	}
 }
 
+// mostChanged bounds the printed examples of answers that merely differ, since a new version may change all
+// of them. Failures, losses and changes of access are always printed.
+const mostChanged = 5
+
 // printDifferences prints those of all trials, and reports whether the nodes have found more.
 func printDifferences(w io.Writer, r *registry.Rollout) (hidden bool) {
 	var differences []registry.PluginDifference
@@ -81,8 +85,15 @@ func printDifferences(w io.Writer, r *registry.Rollout) (hidden bool) {
 			}
 		}
 	}
+	changed := 0
 	for len(differences) > 0 {
 		d := differences[0]
+		if d.Change == "differs" {
+			if changed++; changed > mostChanged {
+				differences = differences[1:]
+				continue
+			}
+		}
 		what := cmp.Or(d.Service, "the "+d.Request)
 		if d.Service != "" && d.Request != "" {
 			what += ", in a request with " + d.Request + ","
@@ -98,6 +109,9 @@ func printDifferences(w io.Writer, r *registry.Rollout) (hidden bool) {
 		if slices.Sort(others); len(others) > 0 {
 			fmt.Fprintln(w, term.Clean("  likewise: "+strings.Join(slices.Compact(others), ", ")))
 		}
+	}
+	if changed > mostChanged {
+		fmt.Fprintf(w, "\nand %s; --dry-run --output json lists them\n", term.Plural(changed-mostChanged, "more changed answer"))
 	}
 	return hidden
 }
@@ -192,8 +206,8 @@ func (p *rolloutProgress) tell(n *registry.RolloutNode, text string) {
 // outcome says how a rollout has ended for a node that has switched, or is "".
 func outcome(n *registry.RolloutNode) string {
 	switch counts := fmt.Sprintf("%d of %s failed", n.Failed, term.Plural(int(n.Calls), "call")); {
-	case n.State == registry.NodeConfirmed && n.Outage:
-		return "confirmed; " + counts + ", because its registry was down, also for the former version"
+	case n.State == registry.NodeConfirmed && n.Outage: // also set for a new plugin, and if a wrong setting fails both versions
+		return "confirmed; " + counts + ", but no former version does better; edgecache status on that node says why"
 	case n.State == registry.NodeConfirmed && n.Warning != "":
 		return "confirmed, but it fails more than before: " + n.Warning
 	case n.State == registry.NodeConfirmed:

@@ -1,6 +1,7 @@
 package deploycmd
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -34,7 +35,7 @@ func TestTheProgressHasEachSwitchAndFailuresThatRemain(t *testing.T) {
 		{Name: "c", State: registry.NodeConfirmed, New: "v2", Calls: 2, Failed: 2, Warning: "2 of 2", Outage: true},
 	}})
 	if want := "a switched to v2\nb switched to v2\nc switched to v2\na confirmed; 0 of 0 calls failed\nb confirmed, but it fails more than before: 2 of 12\n" +
-		"c confirmed; 2 of 2 calls failed, because its registry was down, also for the former version\n"; out.String() != want {
+		"c confirmed; 2 of 2 calls failed, but no former version does better; edgecache status on that node says why\n"; out.String() != want {
 		t.Error(out.String())
 	}
 }
@@ -72,5 +73,27 @@ func TestALossBelowTheLimitEndsTheTrials(t *testing.T) {
 		if err := printTrials(&out, &registry.Rollout{State: state, Nodes: nodes}); err != nil || !strings.HasSuffix(out.String(), want) {
 			t.Errorf("%s: %v\n%s", state, err, &out)
 		}
+	}
+}
+
+func TestATrialPrintsAFewChangedAnswersAndEachLoss(t *testing.T) {
+	changed := &registry.PluginTrial{}
+	for i := range 20 {
+		id := fmt.Sprint("10.0.0.", i)
+		changed.Differences = append(changed.Differences, registry.PluginDifference{Service: fmt.Sprint("s", i), Change: "differs", Running: id + " has tags []", New: id + " has tags [eu]"})
+	}
+	lost := &registry.PluginTrial{Differences: []registry.PluginDifference{{Service: "web", Change: "vanishes", Running: "one", New: "not found"}}}
+	var out strings.Builder
+	printDifferences(&out, &registry.Rollout{Nodes: []registry.RolloutNode{{Name: "a", Trial: changed}, {Name: "b", Trial: changed}, {Name: "c", Trial: lost}}})
+	if got := out.String(); strings.Count(got, " differs on a, b\n") != 5 || !strings.Contains(got, "web is lost") || !strings.Contains(got, "\nand 15 more changed answers;") {
+		t.Error(got)
+	}
+}
+
+func TestTheTableOfAReloadSaysThatItsHashesAreSalted(t *testing.T) {
+	var out strings.Builder
+	printFiles(&out, &registry.Rollout{Nodes: []registry.RolloutNode{{Name: "a", Running: "configuration 01020304"}}})
+	if !strings.Contains(out.String(), "compare them only within this table") {
+		t.Error(&out)
 	}
 }

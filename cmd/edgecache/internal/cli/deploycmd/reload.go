@@ -106,6 +106,7 @@ func printFiles(w io.Writer, r *registry.Rollout) {
 		t.Row(n.Name, hash(n.Running), hash(n.New), cmp.Or(n.Changes, "-"), triedOn(n.Trial), fileResult(n))
 	}
 	_ = t.Print(w) // the command's last line reports an output that fails
+	fmt.Fprintln(w, "the hashes in RUNS and NEW are salted anew for each reload, so compare them only within this table")
 	if printDifferences(w, r) {
 		fmt.Fprintln(w, "\nthe other members keep their differences to themselves, because these may quote settings")
 	}
