@@ -65,7 +65,7 @@ type RolloutNode struct {
 	Calls   uint64       `json:"calls"`             // of the new version, while it was observed
 	Failed  uint64       `json:"failed"`            // of these
 	Warning string       `json:"warning,omitempty"` // says that their share is higher than before
-	Outage  bool         `json:"outage,omitempty"`  // the former version fails these calls too, so the registry is to blame
+	Outage  bool         `json:"outage,omitempty"`  // the former version fails these calls too, or there is none and the failures are not the plugin's
 
 	Compiling string `json:"compiling,omitempty"` // the plugin that the member is compiling, which may be another one
 
