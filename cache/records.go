@@ -198,7 +198,9 @@ func (*recordMode) callAdapter(ctx context.Context, f *flight, have *registry.Re
 }
 
 func (m *recordMode) noteResult(f *flight, r reply) (firsthand bool) {
-	f.up.dataErrors.noteReply(f.key.Name, &r, r.err != nil && !m.peers.owns(f.up, f.key.Name))
+	if !f.up.failsAsWhole(r.err) {
+		f.up.dataErrors.noteReply(f.key.Name, &r, r.err != nil && !m.peers.owns(f.up, f.key.Name))
+	}
 	return false
 }
 

@@ -249,6 +249,7 @@ type dataErrors struct {
 // A dataError describes what is wrong with the data of a name.
 type dataError struct {
 	failed    bool // a fetch of the name failed, so it may not even exist
+	presumed  bool // only a status blames the name, and a registry that fails as a whole sends the same
 	unreached bool // the server of the name was not reached
 	passing   bool // only a lookup would notice the end of the failure: it ends by itself, or another node watches the name
 	wrong     string
@@ -346,6 +347,14 @@ func (d *dataErrors) forgetAbsent(absent func(name string) bool) {
 	d.any.Store(len(d.byName) > 0)
 }
 
+// forgetPresumed drops the failures up to a cache time for which only a status has blamed a name.
+func (d *dataErrors) forgetPresumed(until time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	maps.DeleteFunc(d.byName, func(_ string, old dataError) bool { return old.presumed && old.noted <= until })
+	d.any.Store(len(d.byName) > 0)
+}
+
 // forgetUnlisted drops the data errors of the names that a watch's whole state lacks. A name that
 // could never be read has no entry, whose deletion would do that.
 func (d *dataErrors) forgetUnlisted(listed map[string]report) {
@@ -367,6 +376,12 @@ func (d *dataErrors) noteOddNames(n int, first string) {
 	}
 }
 
+// failsAsWhole reports whether a failed fetch says nothing about its name, whatever its status: it
+// was a poll of all names, or the registry is down.
+func (u *upstream) failsAsWhole(err *registry.UpstreamError) bool {
+	return err != nil && !err.NameOnly && (u.polled || !u.reaches())
+}
+
 // noteReply sets the data errors of a name after a fetch. foreign says that another node owns it.
 func (d *dataErrors) noteReply(name string, r *reply, foreign bool) {
 	switch {
@@ -385,7 +400,7 @@ func (d *dataErrors) noteFailed(name string, err *registry.UpstreamError, foreig
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if known, ok := d.byName[name]; ok {
-		known.failed, known.unreached = true, health.NoAnswer(err)
+		known.failed, known.presumed, known.unreached = true, !err.NameOnly, health.NoAnswer(err)
 		known.passing = err.Harmless || foreign && !known.unreached
 		d.byName[name] = known
 	}

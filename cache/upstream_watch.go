@@ -217,6 +217,12 @@ type omitter interface {
 
 // leftOut is like [dataErrors.status], but includes what the source leaves out.
 func (u *upstream) leftOut() (n int, shown []string) {
+	// The first failures of an outage look like those of single names, and nobody may fetch these again.
+	outageUntil := u.health.ClosedAt()
+	if !u.reaches() {
+		outageUntil = forever
+	}
+	u.dataErrors.forgetPresumed(outageUntil)
 	list := u.list.newest.Load()
 	if list != nil && list.copy != nil && u.watchOf(allNames) == nil {
 		u.dataErrors.forget(ofNames) // a peer reads the list, so only that peer would see it mended
