@@ -159,7 +159,13 @@ func (u *upstream) describeWarm(s *registry.RegistryStatus, now time.Duration) {
 	if n == nil {
 		return
 	}
-	if copies, _ := u.warm.counts(); copies < n.names {
+	// A name that a working registry has not given may never load, so warming does not wait for it. A
+	// leaf does wait, because its parent may not have come to the name yet.
+	awaited := n.names
+	if u.parentSource == nil && u.reaches() {
+		awaited -= n.failed
+	}
+	if copies, _ := u.warm.counts(); copies < awaited {
 		s.Warming = &registry.WarmingStatus{Done: copies, Names: n.names}
 	}
 	if n.spare > 0 {

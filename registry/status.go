@@ -154,7 +154,7 @@ type RegistryStatus struct {
 	LeftOut   int         `json:"left_out"`        // number of services with a part that cannot be read
 	Flaws     Lines       `json:"flaws,omitempty"` // the first of these services, with the reasons
 
-	Warming *WarmingStatus `json:"warming,omitempty"` // nil: the node has a copy of each name that it keeps
+	Warming *WarmingStatus `json:"warming,omitempty"` // nil: the node has a copy of each name that it keeps and can read
 	Spare   *SpareStatus   `json:"spare,omitempty"`   // nil: it has no spare copy
 }
 
