@@ -403,9 +403,13 @@ func (m *recordMode) answerStale(ctx context.Context, u *upstream, q *registry.Q
 		u.noteWait(health.Waited{Since: now}, m.now())
 	}
 	late := !ended || isLate(out.err)
+	leftToOwner := out.err != nil && out.err.Err == errLeftToOwner
+	ownerDoubts := leftToOwner && v.State == freshness.Stale && e.mode() == registry.ModeSoft
 	switch {
 	case ended && out.err == nil && m.answerFromFetch(u, out, f):
 		f.collapsed, f.fwd = collapsed, registry.ForwardStale
+	case ownerDoubts: // nothing has failed, so the details are those of a lookup that has not waited
+		m.fallBack(u, e, now-v.Age, registry.DetailSWR, out.err, f)
 	case !late:
 		m.fallBack(u, e, now-v.Age, registry.DetailSIE, out.err, f)
 	case v.State == freshness.Stale:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -185,6 +186,19 @@ func TestMembersRenewTheCopiesOfAPolledRegistryThatNobodyReads(t *testing.T) {
 		time.Sleep(6 * time.Minute)
 		if got := other.answers(cached); got != "1 stale" {
 			t.Errorf("late in an outage, the answers are %q", got)
+		}
+	})
+}
+
+func TestNoMemberBlamesTheRegistryWhileTheOwnerDoubtsAnAbsence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCrew(t, true, onlyPolls, onlyPolls, onlyPolls)
+		owner, other := c.roles()
+		testkit.Until(t, "the member has prefetched all names", func() bool { return other.Registries()[0].Services == len(crewNames) })
+		owner.fake.Vanish("b")
+		synctest.Wait()
+		if a, err := asked(other.Cache, "b"); err != nil || ids(a) != "1" || a.Details != registry.DetailSWR|registry.DetailInvalidated {
+			t.Errorf("%s, details %b", describe(a, err), a.Details)
 		}
 	})
 }
