@@ -239,6 +239,9 @@ func (g *generation) sign(i *instance, err error) error {
 	if i.tape = nil; err == nil {
 		return nil
 	}
+	if t != nil {
+		t.open = nil // a kept tape must not keep the exchanges alive
+	}
 	return &signed{err, g, t}
 }
 

@@ -36,7 +36,8 @@ func (c *call) asCase() (k Case) {
 	return k
 }
 
-// replay ends the tape of a call that has failed, and returns it as a replay.
+// replay returns the tape of a call that has failed as a replay. It does not change the tape, because all
+// who have waited for one poll share its error.
 func (t *tape) replay(o *Options) *guest.Replay {
 	if t.err != nil {
 		return &guest.Replay{Err: t.err}
@@ -46,7 +47,6 @@ func (t *tape) replay(o *Options) *guest.Replay {
 	if c.Watch > 0 {
 		c.Watch += time.Since(t.began).Truncate(time.Millisecond)
 	}
-	t.open = nil
 	config, secrets := o.Config, o.Secrets
 	return &guest.Replay{Size: mostTaped - t.room, Fixture: func() (any, error) {
 		f := &Fixture{Config: config, Secrets: map[string]string{}, Cases: []Case{c}}
