@@ -59,7 +59,7 @@ func diagnose(t *testing.T, config string, prefix ...string) (code int, found do
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	_ = cmd.Run() // the exit code is what counts
-	if err := json.Unmarshal(out.Bytes(), &found); err != nil {
+	if err := json.Unmarshal(out.Bytes(), &found); err != nil || strings.Contains(errs.String(), "DATA RACE") {
 		t.Fatalf("doctor: %v\n%s%s", err, out.String(), errs.String())
 	}
 	return cmd.ProcessState.ExitCode(), found

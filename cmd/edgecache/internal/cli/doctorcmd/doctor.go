@@ -67,6 +67,7 @@ func examine(ctx context.Context, g *cli.Globals, source config.Source, minCover
 	if p == nil {
 		return []doctor.Report{configuration}
 	}
+	// The checks run side by side, and asking a node may set the token, so each has its own globals.
 	return append([]doctor.Report{configuration}, doctor.Run(ctx, []doctor.Check{
 		{Subject: "node", Look: p.lookAtNode},
 		{Subject: "secrets", Look: p.lookAtSecrets},
@@ -76,12 +77,12 @@ func examine(ctx context.Context, g *cli.Globals, source config.Source, minCover
 		{Subject: "fast paths", Look: p.lookAtFastPaths},
 		{Subject: "limits", Look: p.lookAtLimits, SlowIfBusy: true},
 		{Subject: "registries", Look: p.lookAtRegistries},
-		{Subject: "mirrors", Look: func(ctx context.Context, n *doctor.Notes) { p.lookAtMirrors(ctx, g, n) }},
-		{Subject: "coverage", Look: func(ctx context.Context, n *doctor.Notes) { p.lookAtCoverage(ctx, g, n, minCoverage) }},
+		{Subject: "mirrors", Look: func(ctx context.Context, n *doctor.Notes) { p.lookAtMirrors(ctx, new(*g), n) }},
+		{Subject: "coverage", Look: func(ctx context.Context, n *doctor.Notes) { p.lookAtCoverage(ctx, new(*g), n, minCoverage) }},
 		{Subject: "clock", Look: p.lookAtClock},
 		{Subject: "peers", Look: p.lookAtPeers},
 		{Subject: "parents", Look: p.lookAtParents, Limit: parentsLimit},
-		{Subject: "leaves", Look: func(ctx context.Context, n *doctor.Notes) { p.lookAtLeaves(ctx, g, n) }, Limit: leavesLimit},
+		{Subject: "leaves", Look: func(ctx context.Context, n *doctor.Notes) { p.lookAtLeaves(ctx, new(*g), n) }, Limit: leavesLimit},
 		{Subject: "plugins", Look: p.lookAtPlugins},
 		{Subject: "feeds", Look: p.lookAtFeeds},
 	}, lookLimit)...)
