@@ -35,7 +35,7 @@ func TestOperatorsSeeWhyAMirrorStoresNothing(t *testing.T) {
 
 	_, status, _ := command(t, s.base, "status")
 	_, metrics := s.request("GET", s.base+"/metrics")
-	for _, want := range []string{"127.0.0.1:" + ports["OTHER"], "vary 20", `edgecache_registry_calls_total{registry="api"} 20`,
+	for _, want := range []string{"127.0.0.1:" + ports["OTHER"], "bypassed 20 for vary", `edgecache_registry_calls_total{registry="api"} 20`,
 		`edgecache_mirror_requests_total{outcome="pass",registry="api"} 20`, `edgecache_mirror_passed_total{reason="vary",registry="api"} 20`} {
 		if !strings.Contains(status+metrics, want) {
 			t.Errorf("neither the metrics nor the status have %q:\n%s", want, status)
