@@ -239,7 +239,7 @@ func (g *generation) sign(i *instance, err error) error {
 	if i.tape = nil; err == nil {
 		return nil
 	}
-	if t != nil {
+	if t != nil && t != i.out.tape { // that of a recording goes on
 		t.open = nil // a kept tape must not keep the exchanges alive
 	}
 	return &signed{err, g, t}
