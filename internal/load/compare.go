@@ -32,9 +32,9 @@ const (
 
 // Compare compares the periods of two results. A figure has changed if the
 // medians differ by 5 %, and if by the test of Mann and Whitney such a
-// difference comes by chance in less than 1 % of the cases. The last two verdicts are on
-// the percentage of failed requests and on stalls. If more have failed nothing is better,
-// because errors are often quick.
+// difference comes by chance in less than 1 % of the cases. The last three verdicts are on
+// the percentage of failed requests, on stalls, and on the percentage of stale answers.
+// If more have failed nothing is better, because errors are often quick.
 func Compare(old, now *Result) []Verdict {
 	figures := []struct {
 		name string
@@ -63,7 +63,7 @@ func Compare(old, now *Result) []Verdict {
 		}
 		verdicts = append(verdicts, v)
 	}
-	verdicts = append(verdicts, failed, compareStalls(old, now))
+	verdicts = append(verdicts, failed, compareStalls(old, now), compareStale(old, now))
 	for i, v := range verdicts {
 		if v.Change == "better" && failed.New > failed.Old && failed.Change != "same" {
 			verdicts[i].Change = "unclear"
@@ -95,18 +95,32 @@ func (r *Result) stall() float64 {
 	return delays[max(0, len(delays)-2)]
 }
 
-// compareFailures uses the z-test of two proportions. Where no request failed
-// before, one failure is worse.
+// compareFailures finds one failure worse where no request failed before.
 func compareFailures(old, now *Result) Verdict {
 	failedBefore, a := old.failures()
 	failedNow, b := now.failures()
-	v := Verdict{Figure: "failed", Old: 100 * failedBefore / a, New: 100 * failedNow / b, Change: "worse"}
-	both := (failedBefore + failedNow) / (a + b)
+	v := compareShares("failed", failedBefore, a, failedNow, b)
+	if failedBefore == 0 && failedNow > 0 {
+		v.Change = "worse"
+	}
+	return v
+}
+
+// compareStale leaves a first stale answer to chance, since a healthy node gives some while it refreshes an entry.
+func compareStale(old, now *Result) Verdict {
+	answers := func(r *Result) float64 { return max(1, float64(r.All.Count-r.All.Lost)) }
+	return compareShares("stale", float64(old.All.Stale), answers(old), float64(now.All.Stale), answers(now))
+}
+
+// compareShares compares before of a with now of b, by the z-test of two proportions. The smaller share is better.
+func compareShares(figure string, before, a, now, b float64) Verdict {
+	v := Verdict{Figure: figure, Old: 100 * before / a, New: 100 * now / b, Change: "worse"}
+	both := (before + now) / (a + b)
 	z := math.Abs(v.New-v.Old) / 100 / math.Sqrt(both*(1-both)*(1/a+1/b))
 	switch {
 	case math.Abs(v.New-v.Old) <= leastChange*v.Old:
 		v.Change = "same"
-	case failedBefore > 0 && math.Erfc(z/math.Sqrt2) >= chance:
+	case math.Erfc(z/math.Sqrt2) >= chance:
 		v.Change = "unclear"
 	case v.New < v.Old:
 		v.Change = "better"

@@ -81,3 +81,20 @@ func TestAFileOfNamesIsReadUpToTheLimit(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestMoreStaleAnswersFailAComparison(t *testing.T) {
+	for _, tc := range []struct {
+		before, now uint64
+		want        string
+	}{
+		{0, 0, "0 % 0 % same"}, {0, 1, "0 % 0.1 % unclear"}, {0, 400, "0 % 40 % worse"}, {10, 12, "1 % 1.2 % unclear"},
+		{400, 410, "40 % 41 % same"}, {10, 1000, "1 % 100 % worse"}, {400, 0, "40 % 0 % better"},
+	} {
+		var out strings.Builder
+		old, now := &load.Result{All: load.Figures{Count: 1000, Stale: tc.before}}, &load.Result{All: load.Figures{Count: 1000, Stale: tc.now}}
+		err := printLoad(&cli.Globals{Stdout: &out, Stderr: &out}, JSON{Result: now}, old, nil)
+		if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), "stale "+tc.want) || (err != nil) != strings.HasSuffix(tc.want, "worse") {
+			t.Errorf("%+v: %v\n%s", tc, err, &out)
+		}
+	}
+}

@@ -88,7 +88,7 @@ func printLoad(g *cli.Globals, out JSON, old *load.Result, limits []load.Limit) 
 	}
 	if old != nil {
 		if load.TooShort(old, r) {
-			fmt.Fprintln(g.Stderr, "warning: --compare needs two tests of at least 6s; with less, it finds only failures, stalls and a tenfold p50")
+			fmt.Fprintln(g.Stderr, "warning: --compare needs two tests of at least 6s; with less, it finds only failures, stale answers, stalls and a tenfold p50")
 		}
 		out.Compared = load.Compare(old, r)
 		for _, v := range out.Compared {
@@ -227,7 +227,7 @@ func printVerdicts(g *cli.Globals, verdicts []load.Verdict, differences []string
 		switch v.Figure {
 		case "rate":
 			text = countText
-		case "failed":
+		case "failed", "stale":
 			text = func(percent float64) string { return strconv.FormatFloat(percent, 'g', 3, 64) + " %" }
 		}
 		t.Row(v.Figure, text(v.Old), text(v.New), v.Change)
