@@ -12,8 +12,7 @@ import (
 
 // A Test is a fixture for a module of any kind.
 type Test interface {
-	// Run runs all cases. It returns an error for each result that was not
-	// expected.
+	// Run runs all cases. It returns an error for each distinct failure.
 	Run(m *guest.Module, logger *slog.Logger) []error
 	// Results runs all cases, and returns what each gave.
 	Results(m *guest.Module, logger *slog.Logger) []guest.Result

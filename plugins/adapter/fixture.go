@@ -128,6 +128,7 @@ func ReadFixture(path string) (*Fixture, error) {
 		}
 	}
 	for i := range f.Cases {
+		f.Cases[i].Name = guest.CaseName(f.Cases[i].Name, i)
 		if err := f.Cases[i].read(); err != nil {
 			return nil, fmt.Errorf("%s: case %q: %w", path, f.Cases[i].Name, err)
 		}
@@ -223,7 +224,7 @@ func (f *Fixture) Place() string { return f.Path }
 // Len returns the number of cases.
 func (f *Fixture) Len() int { return len(f.Cases) }
 
-// Run runs all cases. It returns an error for each result that was not expected.
+// Run runs all cases. It returns an error for each distinct failure.
 func (f *Fixture) Run(m *guest.Module, logger *slog.Logger) []error {
 	return guest.Wrongs(f.Results(m, logger))
 }

@@ -103,6 +103,7 @@ func ReadFixture(path string) (*Fixture, error) {
 	f.record.Seal(1)
 	for i := range f.Cases {
 		c := &f.Cases[i]
+		c.Name = guest.CaseName(c.Name, i)
 		if c.now, err = guest.ParseNow(c.Now); err != nil {
 			return nil, fmt.Errorf("%s: case %q: %w", path, c.Name, err)
 		}
@@ -207,7 +208,7 @@ func (f *Fixture) Unseen(n *guest.Needs, all bool) []string {
 // Record returns the service, sealed.
 func (f *Fixture) Record() *registry.Record { return f.record }
 
-// Run runs all cases. It returns an error for each result that was not expected.
+// Run runs all cases. It returns an error for each distinct failure.
 func (f *Fixture) Run(m *guest.Module, logger *slog.Logger) []error {
 	return guest.Wrongs(f.Results(m, logger))
 }

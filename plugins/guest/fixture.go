@@ -1,8 +1,10 @@
 package guest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,14 +21,60 @@ type Result struct {
 	Notices []registry.PluginLine // of the start: those of the whole fixture
 }
 
-// Wrongs returns an error for each result that was not expected.
+// CaseName returns the name of the case at an index of its fixture. One without a name gets its number.
+func CaseName(name string, index int) string { return cmp.Or(name, fmt.Sprint("#", index+1)) }
+
+// Wrongs returns an error for each failure in the results of a fixture, which begin with that of the start.
+// One mistake often fails many cases alike, so a failure comes once, with the names of all its cases.
 func Wrongs(results []Result) (errs []error) {
+	named, cases := map[string]int{}, map[string][]string{}
 	for _, r := range results {
-		if r.Wrong != nil && r.Case != "" {
-			errs = append(errs, fmt.Errorf("%s: %w", r.Case, r.Wrong))
-		} else if r.Wrong != nil {
-			errs = append(errs, r.Wrong)
+		named[r.Case]++
+	}
+	for i, r := range results {
+		name := r.Case
+		if name != "" && named[name] > 1 {
+			name += " (" + CaseName("", i-1) + ")"
 		}
+		for _, err := range distinct(r.Wrong) {
+			text := err.Error()
+			if cases[text] == nil {
+				errs = append(errs, err)
+			}
+			cases[text] = append(cases[text], name)
+		}
+	}
+	for i, err := range errs {
+		if names := slices.DeleteFunc(cases[err.Error()], func(name string) bool { return name == "" }); len(names) > 0 {
+			errs[i] = fmt.Errorf("%s: %w", strings.Join(names, ", "), err)
+		}
+	}
+	return errs
+}
+
+// distinct returns the errors that were joined in err, without those that another one repeats.
+// A plugin may try a wrong request again, and its own error often quotes that of the fixture.
+func distinct(err error) (errs []error) {
+	repeats := func(a, b error) bool { return strings.HasSuffix(": "+a.Error(), ": "+b.Error()) }
+	for _, part := range joinedIn(err) {
+		if !slices.ContainsFunc(errs, func(kept error) bool { return repeats(kept, part) }) {
+			errs = append(slices.DeleteFunc(errs, func(kept error) bool { return repeats(part, kept) }), part)
+		}
+	}
+	return errs
+}
+
+// joinedIn undoes errors.Join. An error with several %w stays whole, since it has a text of its own.
+func joinedIn(err error) (errs []error) {
+	if err == nil {
+		return nil
+	}
+	joined, ok := err.(interface{ Unwrap() []error })
+	if !ok || fmt.Sprint(errors.Join(joined.Unwrap()...)) != err.Error() {
+		return []error{err}
+	}
+	for _, part := range joined.Unwrap() {
+		errs = append(errs, joinedIn(part)...)
 	}
 	return errs
 }

@@ -97,9 +97,7 @@ func ReadFixture(path string) (*Fixture, error) {
 	}
 	for i := range f.Cases {
 		c := &f.Cases[i]
-		if c.Name = cmp.Or(c.Name, c.Request); c.Name == "" {
-			c.Name = fmt.Sprint("#", i+1)
-		}
+		c.Name = guest.CaseName(cmp.Or(c.Name, c.Request), i)
 		if err := cmp.Or(c.read(), readExchanges(c.Exchanges, filepath.Dir(path))); err != nil {
 			return nil, fmt.Errorf("%s: case %q: %w", path, c.Name, err)
 		}
@@ -163,7 +161,7 @@ func (f *Fixture) Place() string { return f.Path }
 // Len returns the number of cases.
 func (f *Fixture) Len() int { return len(f.Cases) }
 
-// Run runs all cases. It returns an error for each result that was not expected.
+// Run runs all cases. It returns an error for each distinct failure.
 func (f *Fixture) Run(m *guest.Module, logger *slog.Logger) []error {
 	return guest.Wrongs(f.Results(m, logger))
 }

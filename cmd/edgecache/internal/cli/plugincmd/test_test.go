@@ -1,6 +1,7 @@
 package plugincmd
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -31,5 +32,27 @@ func TestATestPrintsTheNoticesOfItsPlugin(t *testing.T) {
 	code, out, errs := plugin(t, "test", "builtin:json-over-http", "--large", "0", "--fixtures", testkit.Files(t, "f.yaml", portless))
 	if code != 0 || !strings.Contains(out, `note    instance "a": port is missing`) {
 		t.Errorf("%d %s%s", code, out, errs)
+	}
+}
+
+func TestAFailureIsPrintedOnceWithItsCases(t *testing.T) {
+	const (
+		service = "service: {name: web, instances: [{id: a, address: 10.0.0.1, port: 80}]}\n"
+		config  = "config: {url: \"http://r\", lookup: \"{url}/{name}\"}\n"
+	)
+	for _, c := range []struct {
+		module, fixture string
+		want            []string // how the lines begin
+	}{
+		{"builtin:zone-affinity", service + "cases: [{keep: [b]}, {keep: [a]}, {name: mine, keep: [b]}, {keep: [c]}]",
+			[]string{`#1, mine: it keeps ["a"], want ["b"]`, `#4: it keeps ["a"], want ["c"]`}},
+		{"builtin:zone-affinity", service + "cases: [{name: twin, keep: [a]}, {name: twin, keep: [b]}]", []string{"twin (#2): it keeps"}},
+		{"builtin:json-over-http", config + "cases: [{lookup: web, succeeds: true}, {lookup: db, succeeds: true}, {lookup: web, not_found: true}]",
+			[]string{"#1, #3: UNAVAILABLE: GET http://r/web", "#2: UNAVAILABLE: GET http://r/db"}},
+	} {
+		code, out, errs := plugin(t, "test", c.module, "--fixtures", testkit.Files(t, "f.yaml", c.fixture))
+		if lines := strings.Split(out, "\n        ")[1:]; code == 0 || !slices.EqualFunc(lines, c.want, strings.HasPrefix) {
+			t.Errorf("%d %s%s\nwant %q", code, out, errs, c.want)
+		}
 	}
 }
