@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -28,21 +29,21 @@ func files(t *testing.T, dir, pattern string) []string {
 // are given as shares of the file's length.
 func flip(t *testing.T, path string, from, to float64) {
 	t.Helper()
-	b, err := os.ReadFile(path)
+	file, err := os.OpenFile(path, os.O_RDWR, 0) // the file is not replaced, because the node may have it open
 	if errors.Is(err, os.ErrNotExist) {
 		return // the node has deleted the file in the meantime
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i := int(from * float64(len(b))); i < int(to*float64(len(b))); i += 37 {
-		b[i] ^= 0xff
-	}
-	file, err := os.OpenFile(path, os.O_WRONLY, 0) // the file is not replaced, because the node may have it open
+	b, err := io.ReadAll(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := file.Write(b); err != nil {
+	for i := int(from * float64(len(b))); i < int(to*float64(len(b))); i += 37 {
+		b[i] ^= 0xff
+	}
+	if _, err := file.WriteAt(b, 0); err != nil {
 		t.Error(err)
 	}
 	if err := file.Close(); err != nil {
@@ -217,8 +218,15 @@ func TestADirectoryThatIsDamagedWhileInUse(t *testing.T) {
 			n.invalidates(object{"prefixes": []string{"l-1"}, "mode": "hard"})
 			dir := dirs(t, n.dataDir())[0]
 			l.down()
-			for _, table := range files(t, dir, "*.sst") {
-				damage.do(t, table)
+			// A compaction may replace the tables meanwhile.
+			for damaged, before := map[string]bool{}, -1; len(damaged) > before; {
+				before = len(damaged)
+				for _, table := range files(t, dir, "*.sst") {
+					if !damaged[table] {
+						damage.do(t, table)
+						damaged[table] = true
+					}
+				}
 			}
 			for i := range entries {
 				q := question{l, name(i), newest, -1}
