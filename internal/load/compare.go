@@ -106,10 +106,14 @@ func compareFailures(old, now *Result) Verdict {
 	return v
 }
 
-// compareStale leaves a first stale answer to chance, since a healthy node gives some while it refreshes an entry.
+// compareStale allows a difference of some points, since a healthy node gives a run of stale answers whenever it refreshes an entry.
 func compareStale(old, now *Result) Verdict {
 	answers := func(r *Result) float64 { return max(1, float64(r.All.Count-r.All.Lost)) }
-	return compareShares("stale", float64(old.All.Stale), answers(old), float64(now.All.Stale), answers(now))
+	v := compareShares("stale", float64(old.All.Stale), answers(old), float64(now.All.Stale), answers(now))
+	if math.Abs(v.New-v.Old) <= 100*leastChange {
+		v.Change = "same"
+	}
+	return v
 }
 
 // compareShares compares before of a with now of b, by the z-test of two proportions. The smaller share is better.

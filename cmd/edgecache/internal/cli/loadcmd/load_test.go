@@ -87,7 +87,7 @@ func TestMoreStaleAnswersFailAComparison(t *testing.T) {
 		before, now uint64
 		want        string
 	}{
-		{0, 0, "0 % 0 % same"}, {0, 1, "0 % 0.1 % unclear"}, {0, 400, "0 % 40 % worse"}, {10, 12, "1 % 1.2 % unclear"},
+		{0, 0, "0 % 0 % same"}, {0, 30, "0 % 3 % same"}, {0, 400, "0 % 40 % worse"}, {450, 505, "45 % 50.5 % unclear"},
 		{400, 410, "40 % 41 % same"}, {10, 1000, "1 % 100 % worse"}, {400, 0, "40 % 0 % better"},
 	} {
 		var out strings.Builder
