@@ -95,6 +95,31 @@ func hostOf(address string) netip.Addr {
 	return at.Addr().Unmap()
 }
 
+// Neighbors returns how many other members run on this machine. Those that are away count too.
+func (n *Node) Neighbors() int {
+	if !n.driven.Load() { // it has no address yet
+		return 0
+	}
+	var addresses []string
+	for _, hello := range n.peers.allHellos() {
+		addresses = append(addresses, hello.Address)
+	}
+	return countNeighbors(n.reachedAt(), addresses)
+}
+
+// countNeighbors counts the different addresses that have the host of own, or are of the loopback.
+func countNeighbors(own string, addresses []string) int {
+	here, _, _ := net.SplitHostPort(own)
+	near := map[string]bool{}
+	for _, address := range addresses {
+		host, _, err := net.SplitHostPort(address)
+		if err == nil && address != own && (host == here || hostOf(address).IsLoopback()) {
+			near[address] = true
+		}
+	}
+	return len(near)
+}
+
 // guessAddress chooses an address before there are streams. The one by which the
 // members know this node is the best guess.
 func (n *Node) guessAddress() {

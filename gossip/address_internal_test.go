@@ -42,3 +42,16 @@ func TestTheAddressOfMostStreamsIsAdvertised(t *testing.T) {
 		}
 	}
 }
+
+func TestNeighborsAreTheMembersOfThisMachine(t *testing.T) {
+	for own, others := range map[string][]string{
+		"127.0.0.2:7402":   {"127.0.0.3:7402", "[::1]:7402", "10.0.0.1:7402"},
+		"10.0.0.1:7402":    {"10.0.0.1:7412", "10.0.0.1:7422", "10.0.0.2:7402", ""},
+		"edge-1.test:7402": {"edge-1.test:7412", "edge-1.test:7422", "edge-2.test:7402"},
+		"10.0.0.9:7402":    {"10.0.0.9:7412", "10.0.0.9:7422", "10.0.0.9:7422", "10.0.0.9:7402"}, // members that have lost their disks
+	} {
+		if n := countNeighbors(own, others); n != 2 {
+			t.Errorf("%s has %d neighbors in %v, want 2", own, n, others)
+		}
+	}
+}

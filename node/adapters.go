@@ -50,6 +50,8 @@ type parts struct {
 	earlier   []string          // of a mirror: see mirror.Options.Earlier
 	directory *mirror.Directory // of a mirror
 
+	neighbors func() int // of a Consul: see consul.Options.Neighbors
+
 	pingFailed func() // see [cache.Cache.PingFailed]; nil: the source is only checked
 	connected  func() // see [cache.Cache.Connected]; nil likewise
 }
@@ -65,7 +67,7 @@ func openAdapter(r *config.Registry, p parts) (Adapter, error) {
 	case *consul.Options:
 		o := *given
 		o.Name, o.Documents, o.Timeout = r.Name, r.Documents, r.CallLimit()
-		o.Logger, o.Trace, o.Inject = p.log, p.trace, p.inject
+		o.Logger, o.Trace, o.Inject, o.Neighbors = p.log, p.trace, p.inject, p.neighbors
 		if r.Kind == registry.KindKeys {
 			return consul.NewKeys(o)
 		}

@@ -53,6 +53,14 @@ func (n *Node) Members() []registry.MemberStatus {
 	return withDuties(withFindings(n.gossip.Members(ctx), n.findings(heard)), heard)
 }
 
+// neighbors returns how many other members run on this machine.
+func (n *Node) neighbors() int {
+	if n.gossip == nil {
+		return 0
+	}
+	return n.gossip.Neighbors()
+}
+
 // announce changes what the node tells the other members about itself, if there
 // are any.
 func (n *Node) announce(change func(*ownership.Announcement)) {

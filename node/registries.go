@@ -86,7 +86,7 @@ func (n *Node) openSource(cfg *config.Config, r *config.Registry) (source, error
 	if r.Unchecked {
 		return source{Adapter: uncheckedSource{}}, nil
 	}
-	p := parts{log: n.log, trace: n.tracing.trace, inject: n.tracing.inject, plugins: n.plugins,
+	p := parts{log: n.log, trace: n.tracing.trace, inject: n.tracing.inject, plugins: n.plugins, neighbors: n.neighbors,
 		engine:     func() registry.Engine { return n.cache },
 		pingFailed: n.tellCache((*cache.Cache).PingFailed, r.Name), connected: n.tellCache((*cache.Cache).Connected, r.Name)}
 	if n.options.DataDir != "" {

@@ -26,26 +26,70 @@ const (
 	maxReads   = 10
 	maxWatches = maxConns - maxLookups - maxReads
 
+	// The nodes of one machine divide these among them, and leave the rest to other programs.
+	machineConns = 180
+
 	// The queries of a process that ran here before may still count. Until they
 	// have ended, half of the watches must be enough.
-	firstWatches = maxWatches / 2
-	slowStart    = scarceWait * 5 / 4
+	slowStart = scarceWait * 5 / 4
 )
 
 // An agent is a Consul agent that this process asks over plain HTTP.
 type agent struct {
 	watches, reads, lookups *slots
 
-	wanted atomic.Int64   // how many blocking queries the watches of all sources want
-	conns  *outbound.Pool // shared by all sources
-	begun  sync.Once
-	users  int // protected by the table's mutex
+	wanted  atomic.Int64   // how many blocking queries the watches of all sources want
+	allowed atomic.Int64   // how many of them may run after the slow start
+	conns   *outbound.Pool // shared by all sources
+	begun   sync.Once
+	users   int // protected by the table's mutex
+
+	mu      sync.Mutex // protects the fields below
+	share   int        // of the connections
+	started bool       // the slow start is over
+}
+
+func newAgent() *agent {
+	a := &agent{watches: newSlots(maxWatches, 0), reads: newSlots(maxReads, 0), lookups: newSlots(maxLookups, 0),
+		conns: outbound.NewPool(fetch.Plain(maxConns), certs.Client{})}
+	a.shareWith(0)
+	return a
+}
+
+// shareWith fits the places to the number of other nodes that ask from this machine.
+func (a *agent) shareWith(neighbors int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if share := min(maxConns, machineConns/(neighbors+1)); share != a.share {
+		a.share = share
+		a.resizeLocked()
+		a.conns.CloseIdleConnections() // they count too
+	}
+}
+
+func (a *agent) resizeLocked() {
+	part := func(most int) int { return max(1, most*a.share/maxConns) }
+	a.lookups.resize(part(maxLookups))
+	a.reads.resize(part(maxReads))
+	a.allowed.Store(int64(part(maxWatches)))
+	if a.started {
+		a.watches.resize(part(maxWatches))
+	} else {
+		a.watches.resize(part(maxWatches / 2))
+	}
 }
 
 // begin notes that there was a query. Some time after the first one, the agent
 // may get more watches.
 func (a *agent) begin() {
-	a.begun.Do(func() { time.AfterFunc(slowStart, func() { a.watches.add(maxWatches - firstWatches) }) })
+	a.begun.Do(func() { time.AfterFunc(slowStart, a.endSlowStart) })
+}
+
+func (a *agent) endSlowStart() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.started = true
+	a.resizeLocked()
 }
 
 // A table has the agents that the sources of this process use, by host and
@@ -72,8 +116,7 @@ func (t *table) join(addresses []string) routes {
 		}
 		a := t.agents[at]
 		if a == nil {
-			a = &agent{watches: newSlots(maxWatches, firstWatches), reads: newSlots(maxReads, maxReads),
-				lookups: newSlots(maxLookups, maxLookups), conns: outbound.NewPool(fetch.Plain(maxConns), certs.Client{})}
+			a = newAgent()
 			t.agents[at] = a
 		}
 		a.users++

@@ -128,6 +128,27 @@ func TestBlockingBoundsTheWatchesOfASource(t *testing.T) {
 	}
 }
 
+func TestNeighborsLeaveASourceFewerWatches(t *testing.T) {
+	testkit.Costly(t)
+	t.Parallel()
+	s := startServer(t)
+	var l load
+	s.SetFault(withoutDump(l.fault))
+	o := to(s)
+	o.Neighbors = func() int { return 17 } // which leave it 10 connections
+	all := follow(t, s, open(t, o), 12)
+	for i, r := range all {
+		s.Put(consultest.Instance{Name: fmt.Sprintf("s%d", i), Port: 81})
+		r.await("the change", func(all []registry.Event) bool { return all[len(all)-1].Kind == registry.EventUpsert && len(all) > 2 })
+	}
+	if most := l.most.Load(); most > 6 {
+		t.Errorf("%d blocking queries at a time; at most 6 expected", most)
+	}
+	for _, r := range all {
+		r.close()
+	}
+}
+
 func TestLookupsAreNotBehindWatches(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)

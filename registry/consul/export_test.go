@@ -10,7 +10,7 @@ var ParseHealth = parseHealth
 func HoldPlaces(s *Source) {
 	for _, a := range s.agents {
 		a.begun.Do(func() {})
-		for range firstWatches {
+		for range a.watches.size.Load() {
 			<-a.watches.free
 		}
 	}

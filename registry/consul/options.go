@@ -54,7 +54,7 @@ type Options struct {
 
 	// Blocking is how many blocking queries this source may have under way; 0
 	// means 4096. Over plain HTTP each of them takes a connection. Then all
-	// sources of this process together have only 66 at one agent, whatever they
+	// sources of this process together have at most 66 at one agent, whatever they
 	// set here. If there are more watches than that, they share one query.
 	// Where that fails, they take turns of a second.
 	Blocking int `yaml:"blocking,omitempty"`
@@ -70,6 +70,10 @@ type Options struct {
 	Logger *slog.Logger                             `yaml:"-"` // nil: discard
 	Trace  registry.Trace                           `yaml:"-"` // nil: off
 	Inject func(ctx context.Context, h http.Header) `yaml:"-"` // adds trace headers; nil: none
+
+	// Neighbors returns how many other nodes run on this machine. An agent counts their
+	// connections together with ours. Nil: that is not known.
+	Neighbors func() int `yaml:"-"`
 }
 
 func (o Options) withDefaults() Options {

@@ -34,6 +34,7 @@ type slots struct {
 	free     chan struct{}
 	first    chan struct{} // hands a place to a query for a name in use that is waiting
 	size     atomic.Int64
+	excess   atomic.Int64 // places beyond size, which go when they are released
 	released atomic.Uint64
 }
 
@@ -44,14 +45,23 @@ const fairTurn = 4
 // newSlots returns a number of slots, which may grow to most.
 func newSlots(most, now int) *slots {
 	s := &slots{free: make(chan struct{}, most), first: make(chan struct{})}
-	s.add(now)
+	s.resize(now)
 	return s
 }
 
-func (s *slots) add(n int) {
-	s.size.Add(int64(n))
-	for range n {
+// resize changes the number of places. Queries under way keep theirs. Calls must not overlap.
+func (s *slots) resize(n int) {
+	more := int64(n) - s.size.Swap(int64(n))
+	s.excess.Add(max(0, -more))
+	for range more {
 		s.release()
+	}
+	for range -more {
+		select {
+		case <-s.free:
+			s.release()
+		default:
+		}
 	}
 }
 
@@ -71,6 +81,11 @@ func (s *slots) acquire(ctx context.Context) error {
 }
 
 func (s *slots) release() {
+	for n := s.excess.Load(); n > 0; n = s.excess.Load() {
+		if s.excess.CompareAndSwap(n, n-1) {
+			return
+		}
+	}
 	if s.released.Add(1)%fairTurn != 0 {
 		select {
 		case s.first <- struct{}{}:
@@ -96,6 +111,9 @@ func (s *Source) enter(ctx context.Context, r read, a *agent) (leave func(after 
 		return func(time.Duration) { own.release() }, nil
 	}
 	a.begin()
+	if s.options.Neighbors != nil {
+		a.shareWith(s.options.Neighbors())
+	}
 	shared := a.lookups
 	switch {
 	case r.block:
@@ -103,7 +121,7 @@ func (s *Source) enter(ctx context.Context, r read, a *agent) (leave func(after 
 	case r.watch:
 		shared = a.reads
 	}
-	if r.block && a.wanted.Load() <= maxWatches { // with more watches, all queries are short, and polls would be many
+	if r.block && a.wanted.Load() <= a.allowed.Load() { // with more watches, all queries are short, and polls would be many
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, pollEvery, errPlacesHeld)
 		defer cancel()
@@ -173,8 +191,8 @@ func (s *Source) PlainWatches() (most int, plain bool) { return maxWatches, len(
 // Crowded returns why changes may be late if the watches take turns, or nil.
 func (s *Source) Crowded() error {
 	const turns = "%d watches take turns at %d places, so changes can be %d s late; names in use go first; %s"
-	tell := func(wanted *atomic.Int64, places *slots, advice string) error {
-		if n, most := int(wanted.Load()), cap(places.free); n > most {
+	tell := func(wanted, places *atomic.Int64, advice string) error {
+		if n, most := int(wanted.Load()), int(places.Load()); n > most {
 			if err := s.dumpError(); err != nil {
 				advice += fmt.Sprintf(", or let them share %s, which fails: %v", dumpPath, err)
 			}
@@ -182,10 +200,10 @@ func (s *Source) Crowded() error {
 		}
 		return nil
 	}
-	if a := s.agents[hostPort(s.client.Address())]; a != nil && cap(a.watches.free) < cap(s.watches.free) {
-		return tell(&a.wanted, a.watches, "use an https address")
+	if a := s.agents[hostPort(s.client.Address())]; a != nil && a.allowed.Load() < s.watches.size.Load() {
+		return tell(&a.wanted, &a.allowed, "use an https address")
 	}
-	return tell(&s.watching, s.watches, "raise blocking")
+	return tell(&s.watching, &s.watches.size, "raise blocking")
 }
 
 // logCrowding logs when the watches begin to take turns, and when that ends.

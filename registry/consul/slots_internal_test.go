@@ -54,3 +54,23 @@ func TestTakingTurnsIsTold(t *testing.T) {
 		}
 	}
 }
+
+func TestTheNodesOfAMachineDivideTheConnections(t *testing.T) {
+	a := newAgent()
+	a.endSlowStart()
+	free := func() int { return len(a.watches.free) + len(a.reads.free) + len(a.lookups.free) }
+	for range 50 {
+		<-a.watches.free
+	}
+	if a.shareWith(2); len(a.watches.free) != 0 {
+		t.Errorf("%d places are free beside 50 queries", len(a.watches.free))
+	}
+	for range 50 {
+		a.watches.release()
+	}
+	for _, c := range []struct{ neighbors, places int }{{2, 59}, {0, 100}, {1, 89}, {200, 3}, {0, 100}} {
+		if a.shareWith(c.neighbors); free() != c.places {
+			t.Errorf("%d places with %d neighbors, want %d", free(), c.neighbors, c.places)
+		}
+	}
+}
