@@ -178,3 +178,26 @@ func TestTheForecastCountsTheCopiesThatAProxyKeeps(t *testing.T) {
 		mustForecast(t, c, read, "proxy")
 	})
 }
+
+func TestAFailedReadCountsForTheRegistryThatListsItsName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := registrytest.NewFake("a"), registrytest.NewFake("b")
+		a.Caps, b.Caps = registry.Capabilities{List: true}, registry.Capabilities{List: true}
+		a.Put("of-a", instance("a"))
+		b.Put("of-b", instance("b"))
+		c := open(t, nil, unwatched("a", a), unwatched("b", b))
+		if _, err := c.Names(t.Context(), &registry.NamesQuery{}); err != nil {
+			t.Fatal(err)
+		}
+		a.SetError(errRefused)
+		b.SetError(errRefused)
+		time.Sleep(10 * time.Minute) // the lists no longer prove an absence
+		for name, want := range map[string]string{"of-a": "a", "of-b": "b", "unlisted": "a"} {
+			answer, err := c.Lookup(t.Context(), &registry.Query{Name: name, MaxAge: -1})
+			var r traffic.Request
+			if r.NoteLookup(registry.Key{Name: name}, &answer, err); r.Outcome != traffic.Error || r.Source != want {
+				t.Errorf("%s counts as %s for %q, want an error for %q", name, r.Outcome, r.Source, want)
+			}
+		}
+	})
+}

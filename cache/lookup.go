@@ -185,7 +185,9 @@ func (c *Cache) resolve(ctx context.Context, order []*upstream, q *registry.Quer
 		if len(outcomes) == len(said) {
 			outcomes = slices.Grow(outcomes, len(order)) // once, as there may be a thousand
 		}
-		outcomes = append(outcomes, f.outcome(u.Name))
+		outcome := f.outcome(u.Name)
+		outcome.Listed = f.class == classDown && u.listed(q.Name)
+		outcomes = append(outcomes, outcome)
 		if f.class == classDown && (u.FailOnDown || f.withheld) {
 			break
 		}

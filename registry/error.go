@@ -86,6 +86,7 @@ type Outcome struct {
 	Registry string
 	Outcome  string // "found", "absent" or "down"
 	Err      error  // of "down"
+	Listed   bool   // of "down": its last list, or its option warm, has the name
 }
 
 // A LookupError is the failure of a lookup: Err is one of the sentinels above.

@@ -176,11 +176,17 @@ func FromContext(ctx context.Context) *Request {
 	return r
 }
 
-// blamed returns the first registry that has failed, or else the first that was asked.
+// blamed returns the first registry that has failed, or else the first that was asked. One that lists
+// the name comes before all, or the coverage of another would count that name.
 func blamed(err error) string {
 	failed, ok := errors.AsType[*registry.LookupError](err)
 	if !ok || len(failed.Registries) == 0 {
 		return ""
+	}
+	for _, one := range failed.Registries {
+		if one.Listed {
+			return one.Registry
+		}
 	}
 	for _, one := range failed.Registries {
 		if one.Err != nil {
