@@ -274,6 +274,9 @@ func (l *leaf) ask(ctx context.Context, u *upstream, q ask.Question) (ask.Answer
 	defer cancel()
 	u.health.Count()
 	a, err := l.opts.Parent.Ask(call, q)
+	if err == nil && q.Warms {
+		u.warm.noteUnreadable(q.Name, a.Failure != nil && a.Failure.Unreadable)
+	}
 	seen := health.Parent{Name: q.Name}
 	switch {
 	case err != nil:

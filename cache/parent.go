@@ -177,6 +177,7 @@ func (p *parent) answerLeaf(u *upstream, q ask.Question, f *found) ask.Answer {
 	e, now := f.entry, p.now()
 	if f.class == classDown && !errors.Is(f.err, registry.ErrTooOld) { // the leaf sees by itself that an answer is too old
 		a.Failure = failureOf(f)
+		a.Failure.Unreadable = p.givesUp(u, q)
 		return a
 	}
 	if _, v := u.provenAbsence(now); f.class == classAbsent && e == nil && u.lacks(q.Name, now) {
@@ -441,11 +442,20 @@ func (p *parent) prepareSpare(ctx context.Context, u *upstream, q ask.Question, 
 		}
 	}
 	if e == nil || !p.evaluate(u, e, p.now()).Servable() {
-		return failing(q.Key, ask.Failure{Cause: ask.Busy})
+		return failing(q.Key, ask.Failure{Cause: ask.Busy, Unreadable: p.givesUp(u, q)})
 	}
 	f.entry = e
 	p.entries.shed(u, e)
 	return func() ask.Answer { return p.answerLeaf(u, q, f) }
+}
+
+// givesUp reports whether this node's own warming does not wait for a name that a leaf warms.
+func (p *parent) givesUp(u *upstream, q ask.Question) bool {
+	if !q.Warms || !u.keeps(q.Name) || !u.reaches() {
+		return false
+	}
+	c, e := p.sweeper.copyOf(u, q.Name)
+	return u.unreadable(&c, e)
 }
 
 // fetchesForLeaf reports whether a leaf has to get more than the copy that this node has.

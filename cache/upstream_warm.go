@@ -153,17 +153,27 @@ func (u *upstream) refreshedBy(s registry.Selector, name string) bool {
 	return u.Kind != registry.KindResponse || s.Key.Registry == u.Name && !u.needsClient(name)
 }
 
+// unreadable reports whether a name that is kept has no copy although the registry was asked for it. e may be nil.
+func (u *upstream) unreadable(c *refreshpolicy.Copy, e *entry) bool {
+	if _, held := u.warm.copyOf(c.Name); held {
+		return false
+	}
+	if u.parentSource != nil { // its own fetch also fails while the parent has not come to the name
+		return c.Unreadable
+	}
+	return c.InVain > 0 || c.Pinned && e != nil && e.fails > 0 // the refresher tries a pinned name, not the sweep
+}
+
 // describeWarm adds to a status how far the names are loaded, and how old the spare copies are.
 func (u *upstream) describeWarm(s *registry.RegistryStatus, now time.Duration) {
 	n := u.warm.census.Load()
 	if n == nil {
 		return
 	}
-	// A name that a working registry has not given may never load, so warming does not wait for it. A
-	// leaf does wait, because its parent may not have come to the name yet.
+	// A name that a working registry has not given may never load, so warming does not wait for it.
 	awaited := n.names
-	if u.parentSource == nil && u.reaches() {
-		awaited -= n.failed
+	if u.reaches() {
+		awaited -= n.unreadable
 	}
 	if copies, _ := u.warm.counts(); copies < awaited {
 		s.Warming = &registry.WarmingStatus{Done: copies, Names: n.names}

@@ -233,6 +233,16 @@ func (ix *prefetchIndex) noteWanted(name string) {
 	}
 }
 
+// noteUnreadable notes what a leaf's parent has said of a name.
+func (ix *prefetchIndex) noteUnreadable(name string, unreadable bool) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	if t := ix.triesOfLocked(name); t.Unreadable != unreadable {
+		t.Unreadable = unreadable
+		ix.tries[strings.Clone(name)] = t
+	}
+}
+
 func (ix *prefetchIndex) triesOfLocked(name string) refreshpolicy.Tries {
 	if t, ok := ix.tries[name]; ok {
 		return t

@@ -497,6 +497,7 @@ type census struct {
 	diskLimit uint64
 
 	names, failed int
+	unreadable    int // see [upstream.unreadable]
 	withoutRoom   int // memory has no room for them
 	spare         int
 	oldest        time.Duration // when the oldest spare copy was confirmed
@@ -516,6 +517,9 @@ func (n *census) add(c *refreshpolicy.Copy, e *entry) {
 	n.bytes += uint64(kept.size)
 	if !ok && c.InVain > 0 {
 		n.failed++
+	}
+	if n.u.unreadable(c, e) {
+		n.unreadable++
 	}
 	if kept.size == 0 {
 		return

@@ -3958,7 +3958,7 @@ components:
               failures: {type: integer, minimum: 0}
               warming:
                 type: object
-                description: Only while the node lacks some of the names that it keeps. A member does not wait for a name that a working registry has failed to give.
+                description: Only while the node lacks some of the names that it keeps. It does not wait for a name that a working registry has failed to give.
                 required: [done, names]
                 additionalProperties: false
                 properties: {done: {type: integer, minimum: 0}, names: {type: integer, minimum: 1}}

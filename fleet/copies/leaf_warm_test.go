@@ -442,3 +442,42 @@ func TestALeafReportsAnOutageThatHasOutlastedItsCopies(t *testing.T) {
 		}
 	})
 }
+
+func TestLeavesEndWarmingDespiteAnUnreadableName(t *testing.T) {
+	for form, set := range map[string]func(*cache.Registry){
+		"all":           func(r *cache.Registry) { r.WarmAll = true },
+		"spare copies":  func(r *cache.Registry) { r.WarmUpTo = 100 },
+		"after a sweep": func(r *cache.Registry) { r.WarmUpTo, r.WarmRate = 1, 0.1 },
+	} {
+		t.Run(form, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f, odd := fake("api", "db", "web"), instance("b")
+				odd.Endpoints[0].Address = "a b"
+				f.Put("odd", odd)
+				r := polled("r", f)
+				set(&r)
+				m := member(t, nil, r)
+				site := leafOf(m)
+				leaf := leafOf(site)
+				pass(10 * time.Minute)
+				for name, n := range map[string]*node{"member": m, "site": site, "leaf": leaf} {
+					if s := n.Registries()[0]; s.Services != 3 || s.Warming != nil {
+						t.Errorf("the %s has %d names, and is warming: %+v", name, s.Services, s.Warming)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestALeafIsWarmingWhileItsParentHasYetToFetchNames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := polled("r", fake(numbered(60)...))
+		r.WarmUpTo, r.WarmRate = 10, 0.01
+		leaf := leafOf(leafOf(member(t, nil, r)))
+		pass(10 * time.Minute)
+		if s := leaf.Registries()[0]; s.Warming == nil {
+			t.Errorf("warming has ended with %d names", s.Services)
+		}
+	})
+}

@@ -69,6 +69,9 @@ const (
 	flagUnsynced
 )
 
+// flagUnreadable is of a failure. No bit is free, and earlier releases ignore this one there.
+const flagUnreadable = flagPartial
+
 // modeSettled, beside the mode of an answer, says that Settled follows. A legacy leaf gets none.
 const modeSettled = 1 << 7
 
@@ -154,7 +157,8 @@ func appendItem(b []byte, it *item) []byte {
 	}
 	a := &it.answer
 	b = append(b, flag(flagFailure, a.Failure != nil)|flag(flagSame, a.Same)|flag(flagRecord, a.Record != nil || it.difference != nil)|
-		flag(flagStale, a.Stale)|flag(flagPartial, a.Partial)|flag(flagUnsynced, a.Unsynced))
+		flag(flagStale, a.Stale)|flag(flagPartial, a.Partial)|flag(flagUnsynced, a.Unsynced)|
+		flag(flagUnreadable, a.Failure != nil && a.Failure.Unreadable))
 	b = appendKey(b, a.Key)
 	if f := a.Failure; f != nil {
 		return appendTimes(appendCount(append(b, byte(f.Cause)), f.Status), f.RetryIn)
@@ -206,7 +210,8 @@ func readItem(r *wire.Reader) item {
 		it.news = &ask.News{Key: a.Key, List: flags&flagList != 0}
 		return it
 	case flags&flagFailure != 0: // a cause of a later version counts as a failure of the registry
-		a.Failure = &ask.Failure{Cause: ask.Cause(r.Byte()), Status: int(r.Uvarint() % 1000), RetryIn: readTime(r)}
+		a.Failure = &ask.Failure{Cause: ask.Cause(r.Byte()), Status: int(r.Uvarint() % 1000), RetryIn: readTime(r),
+			Unreadable: flags&flagUnreadable != 0}
 		return it
 	}
 	a.Same, a.Stale, a.Partial, a.Unsynced = flags&flagSame != 0, flags&flagStale != 0, flags&flagPartial != 0, flags&flagUnsynced != 0

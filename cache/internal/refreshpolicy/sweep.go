@@ -61,6 +61,7 @@ type Tries struct {
 	Fetched, PeerFetched time.Duration // when it last did so
 	InVain               int           // how many fetches in a row have left it worse than Held
 	Wanted               bool          // a client has got an error for the lack of a copy
+	Unreadable           bool          // on a leaf: the parent has last said that the registry fails to give the name
 }
 
 // A Sweep describes the registry whose copies are kept.

@@ -92,6 +92,8 @@ type Failure struct {
 	Cause   Cause
 	Status  int // the registry's HTTP status; 0: none
 	RetryIn time.Duration
+	// Unreadable says that a working registry has failed to give a name that is kept, so warming need not wait for it.
+	Unreadable bool
 }
 
 // A Cause is a kind of failure.
