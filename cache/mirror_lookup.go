@@ -352,7 +352,8 @@ func (l *httpLookup) copies(ctx context.Context) (ranked []storedVariant, cutSho
 	vs.searchMemory()
 	diskTime := l.u.silenceTimeout()
 	if ranked = vs.ranked(); len(ranked) > 0 {
-		if l.comparedLately(l.memoOf(ranked[0].entry), now) {
+		// The last search may have been for another visitor's language.
+		if ranked[0].fit != variant.FitOtherLanguage && l.comparedLately(l.memoOf(ranked[0].entry), now) {
 			return ranked, false
 		}
 		diskTime = betterCopyWithin
