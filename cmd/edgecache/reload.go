@@ -29,18 +29,14 @@ func reloadCommand(g *cli.Globals) *cobra.Command {
 		Example: "  edgecache reload --config /etc/edgecache/edgecache.yaml\n  edgecache reload --cluster --dry-run",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if cluster {
-				return deploycmd.ReloadCluster(g, cmd, r)
-			}
-			if r.DryRun || r.Undo || cmd.Flags().Changed("observe") {
+			if !cluster && (r.DryRun || r.Undo || cmd.Flags().Changed("observe")) {
 				return term.Usage(cmd, errors.New("--dry-run, --observe and --undo need --cluster"))
 			}
-			return reload(cmd.Context(), g, "its configuration", true, func(ctx context.Context, c *client.Client) (string, error) {
-				reload := c.ReloadConfig
-				if r.Force {
-					reload = c.ForceReloadConfig
+			return warnOfUnanswering(cmd.Context(), g, func() error {
+				if cluster {
+					return deploycmd.ReloadCluster(g, cmd, r)
 				}
-				return "configuration reloaded", reload(ctx)
+				return reloadNode(cmd.Context(), g, r.Force)
 			})
 		},
 	}
@@ -50,6 +46,16 @@ func reloadCommand(g *cli.Globals) *cobra.Command {
 	c.Flags().DurationVar(&r.Observe, "observe", time.Minute, "with --cluster: how long the first member is observed if a plugin changes; each further one takes a tenth")
 	c.Flags().BoolVar(&r.Undo, "undo", false, "with --cluster: undo the reload that runs, or the last one")
 	return c
+}
+
+func reloadNode(ctx context.Context, g *cli.Globals, force bool) error {
+	return reload(ctx, g, "its configuration", true, func(ctx context.Context, c *client.Client) (string, error) {
+		reload := c.ReloadConfig
+		if force {
+			reload = c.ForceReloadConfig
+		}
+		return "configuration reloaded", reload(ctx)
+	})
 }
 
 func pluginReloadCommand(g *cli.Globals) *cobra.Command {
