@@ -374,14 +374,15 @@ func (l *leaf) storeFromParentLocked(u *upstream, key registry.Key, held *entry,
 	verdict, why := l.decideLocked(u, key, held, &r, nil, asOf)
 	pushedOver := why == precedence.SentLater
 	unkept := pushedOver || why == precedence.Purged || verdict == precedence.ServeOnce || mirror.Spares(r.rec, held.record())
-	if unkept && r.firsthand {
+	if unkept && r.firsthand || pushedOver && u.can.Exact { // a pushed response was made for another request, and may be of any age
 		n, out := l.entryOfParentLocked(u, key, held, &r, asOf)
-		n.raise(registry.ModeHard)
-		return out
-	}
-	if pushedOver && u.can.Exact { // a pushed response was made for another request, and may be of any age
-		n, out := l.entryOfParentLocked(u, key, held, &r, asOf)
-		n.raise(max(mode, r.mode))
+		if n.raise(max(mode, r.mode)); r.firsthand {
+			n.raise(registry.ModeHard)
+		}
+		if r.tooOld { // the parent's copy may be fresh, but it stands in for an answer of the origin
+			n.ownReasons()
+			n.calledStale = true
+		}
 		return out
 	}
 	if pushedOver {

@@ -96,3 +96,17 @@ func TestAStaleAnswerInAnotherLanguageLeavesTheLeafsCopy(t *testing.T) {
 		expect("es stale")
 	})
 }
+
+func TestAPushThatOvertakesAFreshCopyDoesNotHideTheOutage(t *testing.T) {
+	withMirror(t, time.Hour, func(t *testing.T, parent *cache.Cache, o *httpOrigin) {
+		leaf, link := leafOf(t, parent)
+		time.Sleep(10 * time.Second)
+		o.failsWith(errRefused)
+		link.onTheWay.Store(new(link.pushAhead))
+		q := request(page)
+		q.MaxAge = 0
+		if a, err := leaf.Lookup(t.Context(), q); err != nil || a.Details&registry.DetailSIE == 0 {
+			t.Errorf("details: %v, error: %v", a.Details, err)
+		}
+	})
+}
