@@ -356,7 +356,7 @@ func (l *httpLookup) copies(ctx context.Context) (ranked []storedVariant, cutSho
 		if ranked[0].fit != variant.FitOtherLanguage && l.comparedLately(l.memoOf(ranked[0].entry), now) {
 			return ranked, false
 		}
-		diskTime = betterCopyWithin
+		diskTime = vs.patience()
 	}
 	vs.searchDisk(ctx, now+diskTime)
 	var fetched <-chan struct{}

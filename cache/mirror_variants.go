@@ -196,6 +196,15 @@ const betterCopyWithin = 300 * time.Millisecond
 // large record which only its disk has.
 const variantTimeout = time.Second
 
+// patience returns how long the search goes on for a better copy than those that it has. The visitor's
+// own language is worth the wait for a busy peer.
+func (vs *variants) patience() time.Duration {
+	if best := vs.ranked(); len(best) > 0 && best[0].fit == variant.FitOtherLanguage {
+		return variantTimeout
+	}
+	return betterCopyWithin
+}
+
 // searchPeers asks each peer for its best variant and for the stranger's copy, unless this node has one that is
 // as new. The search ends early when needless is closed.
 func (vs *variants) searchPeers(ctx context.Context, needless <-chan struct{}) {
@@ -208,7 +217,7 @@ func (vs *variants) searchPeers(ctx context.Context, needless <-chan struct{}) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), u.Timeout+maxLookup)
 	defer cancel()
 	go cancelOn(ctx, needless, cancel)
-	timeout := betterCopyWithin
+	timeout := vs.patience()
 	if !hasCopy {
 		defer vs.awaitTurn(client, needless)()
 		timeout = min(promisedWithin, max(u.Timeout, variantTimeout))
@@ -227,7 +236,7 @@ func (vs *variants) searchPeers(ctx context.Context, needless <-chan struct{}) {
 			case vs.addCopy(cp, asOf):
 				hasCopy = true
 				vs.peerFetchedAt.Store(int64(vs.now()))
-				enough.Reset(betterCopyWithin)
+				enough.Reset(vs.patience())
 			}
 			mu.Unlock()
 		}

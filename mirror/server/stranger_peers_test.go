@@ -6,28 +6,31 @@ import (
 	"math"
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/edgecache/edgecache/cache"
 	"github.com/edgecache/edgecache/cache/cachetest"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/registry"
 )
 
 // withPeer is a cluster whose other member only hands out its copies.
 type withPeer struct {
 	cachetest.Alone
-	peer *cache.Cache
+	peer  *cache.Cache
+	takes time.Duration
 }
 
-func (w *withPeer) EachCopy(_ context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
+func (w *withPeer) EachCopy(ctx context.Context, a registry.Ask) iter.Seq2[registry.Copy, registry.Position] {
 	return func(yield func(registry.Copy, registry.Position) bool) {
-		if cp, ok := w.peer.Copy(a); ok {
+		if cp, ok := w.peer.Copy(a); ok && retry.Sleep(ctx, w.takes) == nil {
 			yield(cp, math.MaxInt32) // after all invalidations
 		}
 	}
 }
 
 func TestASearchForOneLanguageHidesNoPeersEntryInAnother(t *testing.T) {
-	cluster := new(withPeer)
+	cluster := &withPeer{takes: 400 * time.Millisecond} // too long for a copy that is only newer
 	s := startSite(t, func(w http.ResponseWriter, r *http.Request) {
 		answers("in "+r.Header.Get("Accept-Language"), aPage, forAnHour, "Vary: Accept-Language")(w, r)
 	}, func(c *config) { c.cluster = cluster })
