@@ -40,6 +40,10 @@ var machineAims = []aim{
 	{"MB written in an idle day", "httpjson, 300 names", 50, func(s score) float64 { return float64(s.idleUsage.written) * 24 * 60 / 1e6 }},
 }
 
+// idleAnonymous is the part of the idle memory by which two programs are compared. The rest is their
+// own pages, which the kernel may take from one of them and leave to the other.
+var idleAnonymous = &figure{what: "MiB of anonymous memory while idle", limit: maxMemory / mib}
+
 // mostAboveRelease is by how much a figure that misses its aim may exceed that of the release.
 const mostAboveRelease = 1.25
 
@@ -60,8 +64,12 @@ func aimsOf(row string) (found []aim) {
 // runs, so a missed aim counts only if the release does clearly better.
 func missedAims(row string, build, release result) (found []string) {
 	for _, a := range aimsOf(row) {
-		if now, before := build.Figures[a.what], release.Figures[a.what]; now > max(a.limit, mostAboveRelease*before) {
-			found = append(found, fmt.Sprintf("%s: %v; the aim is %v, and the release has %v", a.what, now, a.limit, before))
+		compared := a.what
+		if a.what == machineAims[0].what {
+			compared = idleAnonymous.what
+		}
+		if now, before := build.Figures[compared], release.Figures[compared]; build.Figures[a.what] > a.limit && now > mostAboveRelease*before {
+			found = append(found, fmt.Sprintf("%s: %v, and the release has %v; the aim for %s is %v", compared, now, before, a.what, a.limit))
 		}
 	}
 	return found
@@ -93,6 +101,18 @@ func TestAMissedAimFailsOnlyIfTheReleaseDoesClearlyBetter(t *testing.T) {
 	for calls, want := range map[[2]int]int{{110, 10}: 0, {111, 10}: 1, {125, 100}: 0, {126, 100}: 1} {
 		if got := missedAims(row, idling(calls[0]), idling(calls[1])); len(got) != want {
 			t.Errorf("%d calls beside %d: %q", calls[0], calls[1], got)
+		}
+	}
+}
+
+func TestIdleMemoryIsComparedWithoutTheProgramsPages(t *testing.T) {
+	const row = "Consul, 1000 names"
+	idling := func(resident, anonymous int) result {
+		return new(table).resultOf(row, score{idleUsage: usage{memory: resident * mib}, figures: map[*figure]int{idleAnonymous: anonymous}})
+	}
+	for anonymous, want := range map[int]int{50: 0, 51: 1} {
+		if got := missedAims(row, idling(83, anonymous), idling(53, 40)); len(got) != want {
+			t.Errorf("%d MiB beside 40: %q", anonymous, got)
 		}
 	}
 }

@@ -235,6 +235,7 @@ func (r *trial) countIdle(s *score) {
 	written := r.most("io", "write_bytes")
 	s.idle = r.costPerMinute()
 	s.idleUsage = usage{r.most("status", "VmRSS") * kib, perMinute(r.most("io", "write_bytes") - written)}
+	s.figures = map[*figure]int{idleAnonymous: r.most("status", "RssAnon") * kib / mib}
 	if r.stalls {
 		for _, link := range r.links {
 			link.Stall(stall)
