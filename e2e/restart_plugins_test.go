@@ -129,6 +129,7 @@ func runsRemedy(t *testing.T, fault string) {
 }
 
 func TestARollingRestartStopsAtAPluginThatLosesTheServices(t *testing.T) {
+	testkit.WithoutRace(t) // each node compiles two engines
 	t.Parallel()
 	d := newAppRegistry(t)
 	all := startNodes(t, 3, d.sections(goodSettings))
@@ -216,6 +217,7 @@ func TestAnAdapterThatIsReloadedInAnOutageIsJudgedAfterIt(t *testing.T) {
 }
 
 func TestAMemberWithAnEmptyDiskStoresNoUselessRecordsOnTrial(t *testing.T) {
+	testkit.WithoutRace(t) // each node compiles two engines
 	t.Parallel()
 	d := newAppRegistry(t)
 	names := []string{"app-a", "app-b"}
