@@ -11,10 +11,12 @@ import { v4, validate } from "uuid";
 import { z } from "zod";
 
 const key = new TextEncoder().encode("secret");
+// Compiling a schema for each instance can take more than a call's second on a busy machine.
+const isCanary = new Ajv().compile({ type: "object", required: ["canary"] });
 
 // Each library chooses the instance a.
 const libraries = {
-  ajv: (all) => all.filter((one) => new Ajv().validate({ type: "object", required: ["canary"] }, one.metadata)),
+  ajv: (all) => all.filter((one) => isCanary(one.metadata)),
   dayjs: (all) => all.filter((one) => dayjs(one.registered).year() === 2026),
   ipaddr: (all) => all.filter((one) => ipaddr.parse(one.address).match(ipaddr.parseCIDR("10.0.0.0/31"))),
   async jose(all) {
