@@ -164,19 +164,16 @@ func (s *Server) stream(_ any, stream grpc.ServerStream) error {
 	}
 }
 
-// reset asks the client to connect anew, here or at another of its addresses.
-func (cl *client) reset() {
-	if cl.setup.Load() != nil {
-		cl.push("ConnectResetRequest", fields{"module": "internal"})
-	}
-}
-
 // reconnect makes the client connect anew, and returns when its connection has ended.
 // The Java client obeys the request, the Go client only if its next health check fails,
 // and the Python client waits for the end.
 func (cl *client) reconnect() {
 	cl.leaving.Store(true)
-	cl.reset()
+	// A Java client that is asked and finds no node counts the end as a second request. It later connects
+	// twice in a row, and can take what it has repeated on the first connection for done on the second.
+	if cl.setup.Load() != nil && !cl.server.draining.Load() {
+		cl.push("ConnectResetRequest", fields{"module": "internal"})
+	}
 	_ = retry.Sleep(cl.ctx, resetTime) // the connection ends either way
 	cl.end()
 }

@@ -9,6 +9,9 @@ import (
 )
 
 const (
+	// unreadyTime lets a load balancer notice that the node drains, before clients look for another.
+	unreadyTime = 3 * time.Second
+
 	// redoTime is a little more than the clients for Java and Go need to register again on a new connection.
 	redoTime = 4 * time.Second
 
@@ -16,13 +19,12 @@ const (
 	retryTime = time.Second
 )
 
-// Drain asks the clients to go to another node, and lets none come. Their instances stay in Nacos
-// meanwhile, so [Server.AwaitHandover] must follow Close.
+// Drain lets no client come, and soon ends the connections of those with instances, so that they go to
+// another node. Their instances stay in Nacos meanwhile, so [Server.AwaitHandover] must follow Close.
 func (s *Server) Drain() {
 	s.draining.Store(true)
 	end := time.Now().Add(s.options.Handover)
 	for _, cl := range s.allClients() {
-		s.running.Go(cl.reset)
 		if l := cl.link.Load(); s.options.Handover > 0 && l.hasInstances() && l.untie() {
 			s.links.Go(func() { cl.handOver(l, end) })
 		}
@@ -36,18 +38,15 @@ func (s *Server) AwaitHandover() { s.links.Wait() }
 func (cl *client) handOver(l *link, end time.Time) {
 	defer l.cancel()
 	s := cl.server
-	// The clients for Go and Python move only when their connection ends.
-	stays := retry.Sleep(cl.ctx, resetTime) == nil && !s.isRefusing(cl.from)
-	if stays {
-		cl.end()
-	} else if <-cl.ctx.Done(); s.base.Err() != nil {
+	if retry.Sleep(cl.ctx, unreadyTime) != nil {
 		return
 	}
+	cl.end()
 	if !l.hasInstances() {
 		return
 	}
-	// The Python client registers again only every 30 s. If it has left by itself, its program has ended.
-	if !stays || !bytes.Contains(cl.setup.Load().Body, []byte(`"Nacos-Python-Client:`)) {
+	// The Python client registers again only every 30 s.
+	if !bytes.Contains(cl.setup.Load().Body, []byte(`"Nacos-Python-Client:`)) {
 		_ = retry.Sleep(l.ctx, min(redoTime, time.Until(end))) // the link ends either way
 		return
 	}

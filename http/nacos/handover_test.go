@@ -32,3 +32,14 @@ func TestTheInstanceOfAPythonClientOutlastsANodeThatStops(t *testing.T) {
 		t.Errorf("Nacos has %v", got)
 	}
 }
+
+func TestADrainingNodeThatLosesNacosDoesNotAskItsClientsToConnectAnew(t *testing.T) {
+	testkit.Costly(t)
+	t.Parallel()
+	nacos := startNacos(t, withWriter)
+	n := start(t, setup{proxy: nacos, change: func(_ *httpd.Options, o *httpnacos.Options) { o.Handover = 0 }})
+	c := n.registered(nacostest.WriterToken)
+	n.Drain()
+	must(t, nacos.Break(nacostest.Refuse))
+	c.hears("the end")
+}

@@ -5,9 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"strings"
-	"time"
 
-	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
@@ -20,10 +18,6 @@ const (
 	codeUnregistered = 301 // the client connects anew
 	codeNoHandler    = 302
 )
-
-// refusalPause slows a Java client down that knows only this node, and would ask again
-// without a pause for as long as it has its old connection.
-const refusalPause = 200 * time.Millisecond
 
 // A request is one type of request over gRPC.
 type request struct {
@@ -63,7 +57,6 @@ func (cl *client) answer(ctx context.Context, p *rpc.Payload) *rpc.Payload {
 	switch {
 	case p.Kind == "ServerCheckRequest" && s.draining.Load():
 		s.noteRefusal(cl.from)
-		_ = retry.Sleep(ctx, refusalPause) // it refuses either way
 		return s.failure("ErrorResponse", refuse(http.StatusServiceUnavailable, "this node is stopping"))
 	case p.Kind == "ServerCheckRequest":
 		return success("ServerCheckResponse", fields{"connectionId": cl.id, "supportAbilityNegotiation": true})

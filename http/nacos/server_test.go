@@ -70,12 +70,11 @@ func TestAPageCannotReachAnOpenNodeUnderItsOwnName(t *testing.T) {
 	}
 }
 
-func TestADrainingNodeSendsClientsAwayAndServesThoseThatStay(t *testing.T) {
+func TestADrainingNodeAdmitsNobodyAndServesItsClientsUntilTheEnd(t *testing.T) {
 	t.Parallel()
 	n := start(t, setup{})
 	c := n.following("")
 	n.Drain()
-	c.hears("ConnectResetRequest")
 	if n.admits(nil) {
 		t.Error("a new client is accepted")
 	}

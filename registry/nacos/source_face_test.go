@@ -19,50 +19,27 @@ import (
 type faceLab struct {
 	*realGroup
 	jvm    *nacosclient.JVM
-	listen string // where clients reach the node
+	listen string
 	config string
+	relays []*relay.Relay
 	node   *testkit.Node
-
-	toNode, toNacos way
 }
 
 const faceToken = "token-of-the-app"
 
-// A way leads to both ports of a Nacos, or of a node in its place.
-type way []*relay.Relay
-
-func freePorts(t *testing.T) (first int) {
-	first, err := testkit.FreePortWith(1000)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return first
-}
-
-func newWay(t *testing.T, to int) (w way) {
-	from := freePorts(t)
-	for _, offset := range []int{0, 1000} {
-		w = append(w, relay.Start(t, fmt.Sprint("127.0.0.1:", from+offset), fmt.Sprint("127.0.0.1:", to+offset)))
-	}
-	return w
-}
-
-// cut makes the ports unreachable until end is called.
-func (w way) cut() (end func()) {
-	set := func(state relay.State) {
-		for _, r := range w {
-			r.Set(state)
-		}
-	}
-	set(relay.Dead)
-	return func() { set(relay.Open) }
-}
-
 func newFaceLab(t *testing.T) *faceLab {
 	l := &faceLab{realGroup: newGroup(t)}
-	port := freePorts(t)
-	l.toNode, l.toNacos = newWay(t, port), newWay(t, l.server.Port)
-	l.listen = l.toNode[0].Address
+	var ports [2]int
+	for i := range ports {
+		var err error
+		if ports[i], err = testkit.FreePortWith(1000); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, offset := range []int{0, 1000} {
+		l.relays = append(l.relays, relay.Start(t, fmt.Sprint("127.0.0.1:", ports[0]+offset), fmt.Sprint("127.0.0.1:", l.server.Port+offset)))
+	}
+	l.listen = fmt.Sprint("127.0.0.1:", ports[1])
 	l.config = fmt.Sprintf(`
 node: {data_dir: %q}
 store: {min_free: 0%%}
@@ -71,7 +48,7 @@ http: {listen: "127.0.0.1:0", drain: 0s, tokens: [{name: app, sha256: "%x", scop
 admin: {listen: "127.0.0.1:0"}
 nacos: {listen: %q, proxy: "on", keep_configs: true}
 registries: [{name: nacos, type: nacos, address: %q, group: "*", transport: grpc, username: %s, password: %s}]`,
-		filepath.Join(t.TempDir(), "data"), sha256.Sum256([]byte(faceToken)), fmt.Sprint("127.0.0.1:", port), l.toNacos[0].Address, reader, readerPassword)
+		filepath.Join(t.TempDir(), "data"), sha256.Sum256([]byte(faceToken)), l.listen, l.relays[0].Address, reader, readerPassword)
 	return l
 }
 
@@ -90,6 +67,17 @@ func serve(t testing.TB, config string, args ...string) *testkit.Node {
 
 func (l *faceLab) as(user, password string) nacosclient.Properties {
 	return nacosclient.Properties{"serverAddr": l.listen, "username": user, "password": faceToken + ":" + password, "redoDelayTime": "200"}
+}
+
+// outage makes Nacos unreachable until end is called.
+func (l *faceLab) outage() (end func()) {
+	set := func(state relay.State) {
+		for _, r := range l.relays {
+			r.Set(state)
+		}
+	}
+	set(relay.Dead)
+	return func() { set(relay.Open) }
 }
 
 // hasPorts waits until read gives instances with these ports.
@@ -166,12 +154,9 @@ func TestTheJavaClientUsesANodeInPlaceOfNacos(t *testing.T) {
 	refused.Close()
 
 	t.Log("a client that starts during an outage, and after a restart of the node, logs in and reads")
-	// A Java client that is sent away and has no other address connects twice in a row. It then
-	// may take what it has repeated on the first connection for done on the second.
-	reopen, end := l.toNode.cut(), l.toNacos.cut()
+	end := l.outage()
 	l.node.Terminate()
 	l.startNode()
-	reopen()
 	late := l.jvm.Naming(t, l.as(reader, readerPassword))
 	l.hasPorts("the answer from disk", func(into any) error { return late.Call(into, "getAllInstances", "orders", l.name) }, 80)
 	l.hasPorts("what the subscriber kept", pushed, 80)

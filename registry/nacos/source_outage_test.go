@@ -36,7 +36,7 @@ func TestNewProcessesStartDuringAnOutage(t *testing.T) {
 	if *allClients {
 		t.Run("Spring Boot before", l.startsSpring)
 	}
-	end := l.toNacos.cut()
+	end := l.outage()
 	if *allClients {
 		l.node.Kill()
 	} else {
