@@ -514,6 +514,21 @@ func TestACollapseIsTheQuickLossOfOverHalf(t *testing.T) {
 	}
 }
 
+func TestACollapseNamesNoMinuteBeforeItsInstancesCame(t *testing.T) {
+	inBubble(t, 1<<20, func(m *member) {
+		m.lag = 5 * time.Second // as with a poll, whose last answer is from the minute before
+		nextMinute()
+		m.set("a", 20)
+		nextMinute()
+		m.set("a", 1)
+		got, ok := m.Collapse("r")
+		if !ok {
+			t.Fatal("no collapse")
+		}
+		m.wantAt(t, got.At, "a20")
+	})
+}
+
 func TestAMemberThatWasDownNamesTheMinuteBeforeItsStop(t *testing.T) {
 	inBubble(t, 1<<20, func(m *member) {
 		m.set("a", 20)

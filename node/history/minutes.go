@@ -263,7 +263,7 @@ func (h *History) Healthy(registryName string) int {
 // A Collapse is the loss of over half of a registry's healthy instances within a few minutes.
 type Collapse struct {
 	Registry    string
-	At          time.Time // the last full minute that is known to lie before it
+	At          time.Time // the last full minute that is known to lie before it, or the next if that lacks half of the instances
 	Before, Now int       // healthy instances
 	IsEstimate  bool      // Now rests on a sample
 }
@@ -294,7 +294,11 @@ func (h *History) Collapse(registryName string) (c Collapse, ok bool) {
 		// Of several minutes that qualify, an earlier one is better only if clearly more was well then.
 		if isCollapse && (!ok || 100*before > 101*c.Before) {
 			confirmed := cmp.Or(h.sums.byMinute[m][registryName].Confirmed, m-1) // an estimate may come a moment after its sample
-			c, ok = Collapse{registryName, max(min(m, confirmed), h.since).time(), before, now, h.sums.tallyOf(registryName).unseen > 0}, true
+			at := max(min(m, confirmed), h.since)
+			if 2*gained(at) >= before { // the instances came only within that minute, so its beginning has too few
+				at++
+			}
+			c, ok = Collapse{registryName, at.time(), before, now, h.sums.tallyOf(registryName).unseen > 0}, true
 		}
 	}
 	return c, ok
