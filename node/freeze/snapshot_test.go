@@ -83,10 +83,7 @@ func TestAFreezeThatExceedsTheMemoryTakesTheChangedServicesFirst(t *testing.T) {
 		const services, instances = 12, 500
 		holder := &partner{node: start(t, vfs.NewMem(), false)}
 		taker := startWith(t, vfs.NewMem(), false, freeze.Options{Members: holder})
-		of := cache.Defaults()
-		of.Memory, of.StaleIfError = 1<<20, 3*time.Hour
-		of.Registries = []cache.Registry{{Name: "r", Type: "fake", Kind: registry.KindService, Source: taker.source, Watch: true}}
-		must(t, taker.cache.Reload(of.Registries, of))
+		taker.setMemory(1 << 20)
 		for i := range services {
 			holder.put(fmt.Sprint("s", i), instances)
 		}
@@ -104,10 +101,7 @@ func TestAFreezeThatExceedsTheMemoryTakesTheChangedServicesFirst(t *testing.T) {
 
 func TestAllFreezesTogetherKeepToTheMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, of := start(t, vfs.NewMem(), false), cache.Defaults()
-		of.Memory, of.StaleIfError = 1<<20, 3*time.Hour
-		of.Registries = []cache.Registry{{Name: "r", Type: "fake", Kind: registry.KindService, Source: n.source, Watch: true}}
-		must(t, n.cache.Reload(of.Registries, of))
+		n := start(t, vfs.NewMem(), false)
 		setAll := func(instances int) {
 			for i := range 80 {
 				n.put(fmt.Sprint("ab"[i%2:][:1], i), instances)
@@ -117,9 +111,11 @@ func TestAllFreezesTogetherKeepToTheMemory(t *testing.T) {
 		time.Sleep(time.Minute)
 		at := time.Now()
 		setAll(59)
+		n.setMemory(1 << 20) // only now, since chance decides what is evicted, and so never reaches the history
 		first := n.freeze(registry.FreezeRequest{FreezeScope: registry.FreezeScope{Prefix: "a"}, At: at})
 		second := n.freeze(registry.FreezeRequest{FreezeScope: registry.FreezeScope{Prefix: "b"}, At: at})
 		setAll(58)
+		synctest.Wait()
 		if m := n.cache.Memory(); m.Bytes > 1<<20 || second.Unfitting <= first.Unfitting {
 			t.Errorf("%+v, with %d and %d services left out", m, first.Unfitting, second.Unfitting)
 		}
