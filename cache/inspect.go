@@ -39,7 +39,7 @@ func (c *Cache) Registries() []registry.RegistryStatus {
 			r.Heard = r.Confirmed
 		}
 		if heard := max(r.Heard, r.PassedAt); heard >= 0 {
-			s.LastOK = new(c.times.wall(heard).UTC())
+			s.LastOK, s.Unproven = new(c.times.wall(heard).UTC()), heard < r.ReshapedAt
 		}
 		u.mu.Lock()
 		for _, w := range u.watches {

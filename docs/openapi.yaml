@@ -3952,6 +3952,7 @@ components:
                 properties: {live: {type: integer}, owner: {type: string}}
               services: {type: integer, minimum: 0}
               last_ok: {type: string, format: date-time}
+              unproven: {type: boolean, description: "`last_ok` is from before a change of its settings."}
               last_error: {type: string}
               next_try: {type: string, format: date-time}
               calls: {type: integer, minimum: 0}

@@ -147,6 +147,7 @@ type RegistryStatus struct {
 	Watch     WatchStatus `json:"watch"`
 	Services  int         `json:"services"` // entries in memory
 	LastOK    *time.Time  `json:"last_ok,omitempty"`
+	Unproven  bool        `json:"unproven,omitempty"` // LastOK is from before a change of its settings
 	LastError string      `json:"last_error,omitempty"`
 	NextTry   *time.Time  `json:"next_try,omitempty"`
 	Calls     uint64      `json:"calls"`

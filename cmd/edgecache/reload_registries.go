@@ -14,11 +14,11 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// firstCallWithin is how long the command waits for the first call to a new registry. The node does not
+// firstCallWithin is how long the command waits for the first call to a new or changed registry. The node does not
 // wait for it, since a registry's outage must not hold up a reload.
 const firstCallWithin = 2 * time.Second
 
-// warnOfUnanswering runs a reload, and then warns of each registry that has only failed so far.
+// warnOfUnanswering runs a reload, and then warns of each registry that has only failed with its present settings.
 // A wrong address, token or allow shows no earlier.
 func warnOfUnanswering(ctx context.Context, g *cli.Globals, reload func() error) error {
 	c, err := g.Connect()
@@ -37,7 +37,7 @@ func warnOfUnanswering(ctx context.Context, g *cli.Globals, reload func() error)
 		all = registriesOf(ctx, c)
 	}
 	for _, r := range all {
-		if r.LastOK == nil && r.LastError != "" {
+		if !hasAnswered(r) && r.LastError != "" {
 			fmt.Fprintln(g.Stderr, term.Clean("warning: registry "+r.Name+" has not answered yet: "+strings.TrimPrefix(r.LastError, "registry "+r.Name+": ")))
 		}
 	}
@@ -54,9 +54,11 @@ func registriesOf(ctx context.Context, c *client.Client) []registry.RegistryStat
 // mirrors, which call their origin only for a client.
 func uncalled(all []registry.RegistryStatus) (names []string) {
 	for _, r := range all {
-		if r.LastOK == nil && r.LastError == "" && r.Kind != registry.KindResponse {
+		if !hasAnswered(r) && r.LastError == "" && r.Kind != registry.KindResponse {
 			names = append(names, r.Name)
 		}
 	}
 	return names
 }
+
+func hasAnswered(r registry.RegistryStatus) bool { return r.LastOK != nil && !r.Unproven }

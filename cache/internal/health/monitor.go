@@ -99,7 +99,7 @@ func (m *Monitor) Inherit(old *Monitor, same bool, now time.Duration) {
 		m.suspectedAt = now
 	}
 	if !same {
-		m.inheritTimes(old)
+		m.inheritTimes(old, now)
 		if suspect && m.opts.Can.Exact == old.opts.Can.Exact {
 			m.probes = probes{names: slices.Clone(old.probes.names), last: now - checkEvery, pingFailed: true}
 		}

@@ -34,6 +34,7 @@ type notes struct {
 
 	passedFailures uint64        // since the start
 	passedAt       time.Duration // when one was last answered; -1: never
+	reshapedAt     time.Duration // when a reload last changed the source; 0: never
 	nextPassedLog  time.Duration
 
 	toldDown, toldLost, toldPassed bool // what the log says
@@ -149,9 +150,9 @@ func (m *Monitor) heardSinceLocked(at time.Duration) bool {
 
 // inheritTimes is for a reload that changes the source's shape. Operators and alerts know a source by its
 // name, so the reload neither forgets its last answer nor begins its outage anew. The caller has locked old.
-func (m *Monitor) inheritTimes(old *Monitor) {
+func (m *Monitor) inheritTimes(old *Monitor, now time.Duration) {
 	n := &m.notes
-	n.heard, n.confirmed, n.passedAt = old.notes.heard, old.notes.confirmed, old.notes.passedAt
+	n.heard, n.confirmed, n.passedAt, n.reshapedAt = old.notes.heard, old.notes.confirmed, old.notes.passedAt, now
 	if old.answeredAt < 0 || old.streak.failures > 0 {
 		n.downSince = old.downSinceLocked()
 	}
@@ -177,6 +178,8 @@ type Report struct {
 	Heard     time.Duration // the source's newest word, as far as calls and watches show it
 	Confirmed time.Duration // the newest [Confirmation]
 	PassedAt  time.Duration // the last answer to a request past the cache
+
+	ReshapedAt time.Duration // answers before it came from the source as it was before a reload
 }
 
 // Report returns what operators are told.
@@ -185,7 +188,7 @@ func (m *Monitor) Report(now time.Duration) Report {
 	defer m.mu.Unlock()
 	n, downSince := &m.notes, m.downSinceLocked()
 	r := Report{Breaker: "closed", NextTurn: -1, Calls: m.calls.Load(), Failures: n.failures + n.passedFailures,
-		Heard: n.heard, Confirmed: n.confirmed, PassedAt: n.passedAt}
+		Heard: n.heard, Confirmed: n.confirmed, PassedAt: n.passedAt, ReshapedAt: n.reshapedAt}
 	r.Source = fault.Source{Name: m.opts.Name, Replica: m.opts.Can.Replica, OnLeaf: m.opts.OnLeaf,
 		Last: n.lastError, Down: m.callsFailLocked(), WasUp: downSince >= 0, DownFor: now - downSince, Unreached: m.unreachedLocked(),
 		Stale: now < n.old.Until, Relayed: n.old.Relayed, ParentFails: n.parent.has(fault.PassedFailures, now)}
