@@ -3783,6 +3783,7 @@ components:
               compiling: {type: string, description: The plugin that the member is compiling.}
               changes: {type: string, description: "The keys and entries that a reload changes, separated by commas."}
               kept: {type: string, description: "Those that have not gone back, because that could restore access."}
+              file_warnings: {type: integer, description: "How many warnings `edgecache check` has for the member's file."}
               trial: {$ref: "#/components/schemas/PluginTrial"}
     PluginTrial:
       type: object

@@ -90,7 +90,7 @@ func (r *clusterReload) stage(ctx context.Context, staged *rollout.Staged) (err 
 			r.observed = append(r.observed, pluginID{c.Plugin(), c.Name})
 		}
 	}
-	staged.Observed = r.counts()
+	staged.Observed, staged.Warnings = r.counts(), len(r.warnings)
 	cfg = cfg.WithLoaded(r.next.Modules)
 	cfg.Tracing.Endpoint = "" // a second tracer would take over the process's handler of its errors
 	tried, err := Try(cfg, Options{Version: n.version, Compile: n.compile})

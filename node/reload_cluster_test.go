@@ -160,4 +160,9 @@ func TestOneBadFileChangesNobodyAndItsSettingsStayOnItsMember(t *testing.T) {
 	if got := fmt.Sprintf("[%s] [%s] %t", r.Nodes[0].Changes, r.Nodes[1].Changes, r.Nodes[0].Running == r.Nodes[1].New); got != "[cache] [] true" {
 		t.Errorf("%s: %+v", got, r)
 	}
+	testkit.WriteFile(t, two.file, two.head+strings.Replace(second, "registries: [", `registries: [{name: r, type: redis, address: "127.0.0.1:1", password: "hunter2\n"}, `, 1))
+	r = one.reloadCluster(t, registry.RolloutRequest{DryRun: true}, "tried", nil)
+	if text, _ := json.Marshal(r); r.Nodes[1].FileWarnings <= r.Nodes[0].FileWarnings || strings.Contains(string(text), "password") {
+		t.Errorf("with a password that ends in a line break: %s", text)
+	}
 }

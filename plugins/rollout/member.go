@@ -45,6 +45,7 @@ type Staged struct {
 	Running  string     `json:"running,omitempty"`
 	Changes  []string   `json:"changes,omitempty"`
 	Kept     []string   `json:"kept,omitempty"`
+	Warnings int        `json:"warnings,omitempty"` // about the file; their texts may quote settings
 	Observed []Observed `json:"observed,omitempty"` // the plugins that change, with the counts of their running versions
 }
 

@@ -225,6 +225,7 @@ func (r *run) stage() error {
 			p.report.State, p.report.New, p.report.Trial = registry.NodeStaged, a.Staged.Version, cmp.Or(trial, a.Staged.Trial)
 			p.report.Running = cmp.Or(a.Staged.Running, p.report.Running)
 			p.report.Changes, p.report.Kept = strings.Join(a.Staged.Changes, ", "), strings.Join(a.Staged.Kept, ", ")
+			p.report.FileWarnings = a.Staged.Warnings
 			p.watch(a.Staged.Observed...)
 			if err != nil {
 				p.report.State, p.report.Error = registry.NodeRefused, err.Error()

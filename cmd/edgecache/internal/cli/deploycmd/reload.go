@@ -81,12 +81,16 @@ func (p *rolloutProgress) printReload(r *registry.Rollout) {
 		p.staged = true
 		printFiles(p.to, r)
 	}
+	for _, n := range r.Nodes { // a member may have been confirmed between two reports
+		if hasSwitched := n.State == registry.NodeSwitched && !r.Ended() || n.State == registry.NodeConfirmed; hasSwitched && n.Changes != "" && p.told[n.Name] == "" {
+			n.State = registry.NodeSwitched
+			p.tell(&n, "switched to "+n.New)
+		}
+	}
 	for _, n := range r.Nodes {
 		switch {
 		case n.State == registry.NodeSwitched && r.Ended():
 			fmt.Fprintln(p.to, term.Clean(n.Name+": "+n.Error))
-		case n.State == registry.NodeSwitched:
-			p.tell(&n, "switched to "+n.New)
 		case n.Kept != "" && outcome(&n) != "":
 			p.tell(&n, "keeps the new "+n.Kept+", because going back never restores access; any other change has gone back")
 		default:
@@ -111,6 +115,11 @@ func printFiles(w io.Writer, r *registry.Rollout) {
 		fmt.Fprintln(w, "\nthe other members keep their differences to themselves, because these may quote settings")
 	}
 	fmt.Fprintln(w)
+	for _, n := range r.Nodes {
+		if n.FileWarnings > 0 {
+			fmt.Fprintln(w, term.Clean("warning: the file of "+n.Name+" has "+term.Plural(n.FileWarnings, "warning")+"; run edgecache check there"))
+		}
+	}
 	printWarnings(w, r)
 }
 
