@@ -74,25 +74,27 @@ func Compare(old, now *Result) []Verdict {
 
 // compareStalls finds what medians hide: a server that stands still in less than half of the periods.
 func compareStalls(old, now *Result) Verdict {
-	v := Verdict{Figure: "stall", Old: old.stall(), New: now.stall(), Change: "same"}
+	v := Verdict{Figure: "stall", Old: old.delay(2), New: now.delay(2), Change: "same"} // so that one hiccup fails no check
 	switch {
 	case v.New > max(leastStallMS, grossFactor*v.Old):
 		v.Change = "worse"
 	case v.Old > max(leastStallMS, grossFactor*v.New):
 		v.Change = "better"
+	case max(v.Old, v.New) > grossFactor*min(v.Old, v.New), now.delay(1) > max(leastStallMS, grossFactor*old.delay(1)):
+		v.Change = "unclear"
 	}
 	return v
 }
 
-// stall returns the delay in the second worst period, so that one hiccup decides nothing. Without a rate,
-// a stall delays too few requests to show in a percentile, so the wait of the oldest request counts too.
-func (r *Result) stall() float64 {
+// delay returns the delay in the nth worst period. Without a rate, a stall delays too few
+// requests to show in a percentile, so the wait of the oldest request counts too.
+func (r *Result) delay(nth int) float64 {
 	delays := values(r.steady(), func(p Period) float64 { return max(p.P99, p.Waiting) })
 	if len(delays) == 0 {
 		return 0
 	}
 	slices.Sort(delays)
-	return delays[max(0, len(delays)-2)]
+	return delays[max(0, len(delays)-nth)]
 }
 
 // compareFailures finds one failure worse where no request failed before.

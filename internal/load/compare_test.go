@@ -47,7 +47,8 @@ func TestAStallInFewPeriodsIsWorse(t *testing.T) {
 		now  *load.Result
 		want string
 	}{
-		{result(5, 800, 5, 6, 5, 700, 5, 6), "worse"}, {unpaced, "worse"}, {result(5, 800, 5, 6, 5, 6, 5, 6), "same"}, {result(5, 80, 5, 6, 5, 70, 5, 6), "same"},
+		{result(5, 800, 5, 6, 5, 700, 5, 6), "worse"}, {unpaced, "worse"}, {result(5, 800, 5, 6, 5, 6, 5, 6), "same"},
+		{result(5, 80, 5, 6, 5, 70, 5, 6), "unclear"}, {result(5, 9500, 5, 6, 5, 6, 5, 6), "unclear"},
 	} {
 		if v := load.Compare(before, tc.now); v[1].Change == "worse" || v[4].Change != tc.want {
 			t.Errorf("%+v, want a stall that is %s", v, tc.want)
