@@ -88,7 +88,7 @@ var texts = map[Cause]string{
 
 	noTTL:    "the response has no TTL, so each read asks the origin",
 	noCache:  "the client asks for a newer response, as with no-cache",
-	notFresh: "the entry was past its TTL, invalidated or evicted",
+	notFresh: "the entry was past its TTL, invalidated or evicted, or was only a copy for an outage",
 
 	askedList: "the response may be a list, so the origin is asked whether it has changed",
 
