@@ -23,9 +23,9 @@ type shape struct {
 
 // These are the releases whose disks a job reads. 0.4 had fewer recipes, shared no port, and stored less.
 var (
-	formerReleases = []string{testkit.Release08, testkit.Release07, testkit.Release06, testkit.Release05, testkit.Release04}
-	since05        = []string{testkit.Release08, testkit.Release07, testkit.Release06, testkit.Release05}
-	since06        = []string{testkit.Release08, testkit.Release07, testkit.Release06}
+	formerReleases = []string{testkit.Release09, testkit.Release08, testkit.Release07, testkit.Release06, testkit.Release05, testkit.Release04}
+	since05        = []string{testkit.Release09, testkit.Release08, testkit.Release07, testkit.Release06, testkit.Release05}
+	since06        = []string{testkit.Release09, testkit.Release08, testkit.Release07, testkit.Release06}
 )
 
 func shapes(j job, p program) []shape {

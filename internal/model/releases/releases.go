@@ -25,6 +25,7 @@ var numbers = map[string]string{
 	"d343d4fead3f9bc0d5d3f7521da66fc3772f53c5": "0.6",
 	"e2d6a81ce1758b522f9272e6c0e85e9eddb745e1": "0.7",
 	"ae658a94f4da3e3c171c8dd4f771390b3a4838ce": "0.8",
+	"11b3e1b5960ad2b266ae48ea0acb733a96caff94": "0.9",
 }
 
 var (

@@ -12,7 +12,7 @@ func TestAReleaseHasItsNumberHoweverItWasBuilt(t *testing.T) {
 	for reported, want := range map[string]string{
 		"918ffa7": "0.1", "08b8249": "0.2", "devel-019b8db889d1": "0.3", "v0.0.0-20261228115454-019b8db889d1": "0.3",
 		"4cdbddc": "0.4", "4cdbddcb": "0.4", "42eff92a": "0.5", "0.5-dev+42eff92a": "0.5", "0.6-dev+d343d4fe": "0.6", "0.7-dev+e2d6a81c": "0.7",
-		"0.8-dev+ae658a94": "0.8",
+		"0.8-dev+ae658a94": "0.8", "0.9-dev+11b3e1b5": "0.9",
 	} {
 		if got := Number(reported); got != want {
 			t.Errorf("Number(%q) = %q, want %s", reported, got, want)

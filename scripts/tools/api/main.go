@@ -15,7 +15,7 @@ import (
 const module = "github.com/edgecache/edgecache/"
 
 // release is the commit of the last release.
-const release = "ae658a94"
+const release = "11b3e1b5"
 
 // kit has the packages for plugins in Go.
 var kit = []string{
