@@ -19,7 +19,7 @@ type Body struct {
 // WithBody returns a copy of a record that refers to its body. The copy is not sealed.
 //
 // It has the status only beside the reference, and a reason, because disks and nodes
-// of 0.8 have such records in that form.
+// of 0.9 have such records in that form.
 func WithBody(rec *registry.Record, b Body) *registry.Record {
 	meta := append(make(registry.Metadata, 0, len(rec.Metadata)+1), rec.Metadata...) // with room for the reason
 	reference := statusText(Status(rec)) + " " + b.ID + " " + strconv.FormatInt(b.Length, 10)

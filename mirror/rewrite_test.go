@@ -26,7 +26,7 @@ func TestARuleDropsAndSortsParameters(t *testing.T) {
 	}
 }
 
-// Stored entries would be stale with another text, and members of 0.8 would share none.
+// Stored entries would be stale with another text, and members of the last release would share none.
 func TestTheJSONOfARuleHasOnlyTheNewKeysThatItUses(t *testing.T) {
 	text, _ := json.Marshal(mirror.Rule{Path: "/a"})
 	if want := `{"Path":"/a","TTL":null,"StaleIfError":null,"Invalidate":null,"Pass":false}`; string(text) != want {

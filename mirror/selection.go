@@ -100,7 +100,7 @@ func (o *Options) selectionIn(rec *registry.Record) (Selection, bool) {
 }
 
 // withContent changes and sorts the metadata of a record, and sets statusKey or bodyKey in place of the other. A record with a
-// selection has them under other keys. It has a reason too, as does one with bodyKey, because disks and nodes of 0.8 have that form.
+// selection has them under other keys. It has a reason too, as does one with bodyKey, because disks and nodes of 0.9 have that form.
 func withContent(meta registry.Metadata, key, value string) registry.Metadata {
 	var why Reason
 	meta = slices.DeleteFunc(meta, func(p registry.Pair) bool {

@@ -64,7 +64,7 @@ func (n *Node) readInherited(cfg *config.Config) ([]cache.Registry, *inheritedCo
 // parse returns an inherited configuration that the cache will take.
 func (im *importer) parse(text []byte) (*inheritedConfig, error) {
 	h := &inheritedConfig{Policy: cache.Defaults().Policy}
-	// A parent of 0.8 sends some mirrors in lists of their own, and the disks of 0.5 to 0.8 have them so.
+	// The disk has some mirrors in lists of their own if the last parent was of 0.5 to 0.8.
 	type apart struct {
 		Registries []cache.Inherited
 		Mirrors    []inheritedMirror

@@ -220,7 +220,7 @@ func AppendInvalidation(dst []byte, inv *Invalidation) []byte {
 		dst = appendText(dst, v.Token)
 	}
 	if inv.Automatic && inv.Mode == ModeHard {
-		// Release 0.8 refuses further bytes. It reads this as a time before all frozen records, and so thaws none.
+		// The sign stands for Automatic, because the form on disks and in nodes of 0.9 has no field for it.
 		return binary.AppendVarint(dst, -inv.At)
 	}
 	return binary.AppendVarint(dst, inv.At)

@@ -42,7 +42,7 @@ func responsesOf(ctx context.Context, c *client.Client, mirrors []string, q clie
 
 // listURLs prints the responses whose URLs begin with a prefix.
 func listURLs(g *cli.Globals, ctx context.Context, c *client.Client, mirrors []string, prefix string) error {
-	prefix = strings.TrimPrefix(mirror.Encoded(mirror.TargetOf(prefix)), "/") // a node of 0.8 takes only this form
+	prefix = strings.TrimPrefix(mirror.Encoded(mirror.TargetOf(prefix)), "/") // the node would take a prefix with a space for that of a name
 	rows, err := responsesOf(ctx, c, mirrors, client.EntriesQuery{Prefix: prefix, Limit: 1000})
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func explainURL(g *cli.Globals, ctx context.Context, c *client.Client, mirrors [
 		return fmt.Errorf("%s: %w", mirror.Shown(target), err)
 	}
 	rows := []registry.EntryRow{}
-	for _, prefix := range mirror.Spellings(of.Prefix) { // a node of 0.8 lacks the parameter url, which does the same
+	for _, prefix := range mirror.Spellings(of.Prefix) { // the parameter url would take a final * for a wildcard
 		more, err := responsesOf(ctx, c, mirrors, client.EntriesQuery{Prefix: prefix, Explain: true})
 		if err != nil {
 			return err

@@ -16,7 +16,6 @@ const (
 	forChanges     = 500 * price
 )
 
-// allowances lacks the cause for which nodes of 0.8 claim a URL that is not published, so they get no grant.
 var allowances = map[mirror.Cause]int{mirror.CauseDifference: forDifferences, mirror.CauseView: forViews, mirror.CauseChange: forChanges}
 
 // A Ledger has the allowance of a mirror, for all nodes of a cluster. Each second counts as a call too, because on

@@ -18,7 +18,7 @@ const settingsDigits = 12
 // under it. That leaves out the servers and the other rules.
 func (s *Source) identify() {
 	o := &s.options
-	maxBody := cmp.Or(o.MaxBody, bodies.Short) // the default of 0.3; another would make stored entries stale, and end sharing with 0.8
+	maxBody := cmp.Or(o.MaxBody, bodies.Short) // the default of 0.3; another would make stored entries stale, and end sharing with the last release
 	digest := func(provenance string, rules []mirror.Rule) string {
 		rules = slices.Clone(rules)
 		for i := range rules {

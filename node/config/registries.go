@@ -335,7 +335,7 @@ func (r *Registry) Scope(src registry.Source, policy cache.Policy, machine func(
 	}
 	if r.Type == "redis" { // its records carry windows that are derived from these
 		scope["windows"] = []any{policy.TTL, policy.StaleWhileRevalidate, policy.StaleIfError}
-		// Release 0.8 has this in its digest, and shares only with nodes that have the same.
+		// Release 0.9 has this in its digest, and shares only with nodes that have the same.
 		scope["keys"] = "any"
 	}
 	return outbound.Identity(scope)

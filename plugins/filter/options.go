@@ -121,7 +121,7 @@ func (o *Options) suitHandler() error {
 	if len(o.May) > 0 && !slices.Equal(o.May, Defaults().May) {
 		errs = append(errs, errors.New("may: the plugin is a handler, which may give any response; leave the key out"))
 	}
-	if o.MinKeep > 1 { // 0.8 prints 1 as the default
+	if o.MinKeep > 1 { // files that the command check of 0.8 has printed have 1
 		errs = append(errs, errors.New("min_keep: the plugin is a handler, which drops no instances; leave the key out"))
 	}
 	if o.OnFailure == "open" {
