@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -33,6 +34,24 @@ type repeated struct {
 
 // A runner runs some tests of a suite count times in one process. It returns the events, and whether all went well.
 type runner func(s *suite, tests []*repeated, count int) (events []event, ok bool)
+
+// linkWithin links suites in their order, begins none after the limit, and returns those that it has linked.
+// A link takes seconds, so without a limit a change of many packages would take minutes before its first test.
+func linkWithin(suites []*suite, limit time.Duration, atOnce int, link func(i int) error) ([]*suite, error) {
+	deadline := time.Now().Add(limit)
+	late := make([]bool, len(suites))
+	errs := make([]error, len(suites))
+	inParallel(len(suites), atOnce, func(i int) {
+		late[i] = time.Now().After(deadline)
+		if !late[i] {
+			errs[i] = link(i)
+		}
+	})
+	if first := slices.Index(late, true); first >= 0 {
+		suites = suites[:first]
+	}
+	return suites, errors.Join(errs...)
+}
 
 // repeat runs the rounds, with several suites at a time. It interrupts no test, since that would
 // hide one that hangs. Instead it begins only what is likely to end within the budget.

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,6 +76,21 @@ func TestManyTestsShareTheBudget(t *testing.T) {
 			if cheapest, dearest := s.tests[0], s.tests[5]; cheapest.runs < 80 || dearest.runs < 10 {
 				t.Errorf("suite %s: %v runs", s.folder, s.tests)
 			}
+		}
+	})
+}
+
+func TestAChangeOfManyPackagesLinksOnlyThoseThatFitIntoTheTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		suites := make([]*suite, 50)
+		var links atomic.Int32
+		linked, err := linkWithin(suites, 30*time.Second, 2, func(int) error {
+			links.Add(1)
+			time.Sleep(4 * time.Second)
+			return nil
+		})
+		if len(linked) != 16 || links.Load() != 16 || err != nil {
+			t.Errorf("%d suites after %d links, want 16: %v", len(linked), links.Load(), err)
 		}
 	})
 }

@@ -58,9 +58,15 @@ func runStress(out io.Writer, args []string) error {
 	}
 	defer os.RemoveAll(binaries)
 	began := time.Now()
-	if err := s.build(suites, binaries); err != nil {
+	s.compile(suites)
+	linked, err := linkWithin(suites, s.budget/2, runtime.NumCPU(), func(i int) error { return s.link(suites[i], binaries, i) })
+	if err != nil {
 		return err
 	}
+	if len(linked) < len(suites) {
+		fmt.Fprintf(out, "stress: the time sufficed to link %d of %d test programs; a larger BUDGET takes more\n", len(linked), len(suites))
+	}
+	suites = linked
 	built := time.Now()
 	repeat(suites, s.budget, 2*runtime.NumCPU(), s.run) // many tests wait for clocks
 	printRuns(out, suites)
@@ -71,7 +77,7 @@ func runStress(out io.Writer, args []string) error {
 	return nil
 }
 
-// choose returns the suites of the changed tests.
+// choose returns the suites of the changed tests. The largest come first, since they gain most from being linked.
 func (s *stress) choose(out io.Writer) (suites []*suite, err error) {
 	const here = checkout(".")
 	if s.base == "" {
@@ -101,27 +107,32 @@ func (s *stress) choose(out io.Writer) (suites []*suite, err error) {
 			add(t, true)
 		}
 	}
+	slices.SortStableFunc(suites, func(a, b *suite) int { return len(b.tests) - len(a.tests) })
 	return suites, nil
 }
 
-// build links the binary of each suite into a folder. One command first compiles all packages,
-// because commands that run side by side would each compile those that they share.
-func (s *stress) build(suites []*suite, folder string) error {
-	flags := map[bool][]string{true: s.raceFlags}
+// compile compiles the packages of all suites. Links that run side by side would each compile those that they share.
+func (s *stress) compile(suites []*suite) {
 	packages := map[bool][]string{}
-	for i, one := range suites {
-		one.binary = filepath.Join(folder, fmt.Sprint(i, "-", path.Base(one.folder), ".test"))
+	for _, one := range suites {
 		packages[one.race] = append(packages[one.race], "./"+one.folder)
 	}
 	for race, list := range packages {
-		_ = goCommand([]string{"list", "-buildvcs=false", "-test", "-export"}, flags[race], list) // linking reports the same errors
+		_ = goCommand([]string{"list", "-buildvcs=false", "-test", "-export"}, s.flags(race), list) // linking reports the same errors
 	}
-	errs := make([]error, len(suites))
-	inParallel(len(suites), runtime.NumCPU(), func(i int) {
-		one := suites[i]
-		errs[i] = goCommand([]string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-o", one.binary}, flags[one.race], []string{"./" + one.folder})
-	})
-	return errors.Join(errs...)
+}
+
+// link puts the binary of a suite into a folder, under a number that no other suite has.
+func (s *stress) link(one *suite, folder string, number int) error {
+	one.binary = filepath.Join(folder, fmt.Sprint(number, "-", path.Base(one.folder), ".test"))
+	return goCommand([]string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-o", one.binary}, s.flags(one.race), []string{"./" + one.folder})
+}
+
+func (s *stress) flags(race bool) []string {
+	if race {
+		return s.raceFlags
+	}
+	return nil
 }
 
 func goCommand(args ...[]string) error {
