@@ -61,7 +61,7 @@ million: build ## measure a fill, a restart, a join, a death and a purge with a 
 	rm -rf $(TIERS)/million
 	scripts/go-test million . ./e2e/scorecard -count=1 -v -timeout 4h -run '^TestMillion$$' -million -program="$(CURDIR)/bin/edgecache" $(ARGS)
 
-jobs: ## run real clients through the manual's commands and through nginx, in each outage, and write the page; needs root; CASE=… picks jobs, ARGS=-quick those of CI
+jobs: ## run real clients through the manual's commands and through nginx, in each outage, and write the page; needs root; CASE=… picks jobs, ARGS=-quick a selection
 	rm -rf $(TIERS)/jobs
 	for part in nginx api-clients docker skopeo prometheus $(if $(filter -quick,$(ARGS)),,consul package-clients gitea docker-registry helm moto headless-shell playwright wordpress mediawiki nextjs turbo sveltekit varnish); do \
 		scripts/install/$$part >/dev/null || exit; done

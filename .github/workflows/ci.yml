@@ -34,7 +34,10 @@ jobs:
       - name: Install what the installers of the tests need
         run: |
           apt-get -q update
-          apt-get -q install -y --no-install-recommends bzip2 default-jdk-headless iproute2 maven python3-venv unzip zstd
+          apt-get -q install -y --no-install-recommends bzip2 iproute2 python3-venv unzip zstd
+      - name: Install Java, for the servers and clients that need it
+        if: matrix.stage == 'long'
+        run: apt-get -q install -y --no-install-recommends default-jdk-headless maven
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the tests build earlier releases, and jobs take turns by the count of commits

@@ -20,7 +20,7 @@ import (
 
 var (
 	enabled    = flag.Bool("jobs", false, "run the jobs, which takes minutes and needs root")
-	quick      = flag.Bool("quick", false, "run only the selection of CI")
+	quick      = flag.Bool("quick", false, "run only a selection")
 	onlyJobs   = flag.String("job", "", "run only the jobs whose names match this regular `expression`")
 	onlyShapes = flag.String("shape", "", "run only nginx and the shapes whose names match this regular `expression`")
 	matrix     = flag.Bool("matrix", false, "run each job in all its shapes and on all its disks, which otherwise take turns")

@@ -20,7 +20,7 @@ import (
 type job struct {
 	name, profile string
 	madeBy        string // the function that returns it, with which the digest of its code begins
-	quick         bool   // CI runs it
+	quick         bool   // -quick runs it
 	heavy         bool   // its clients keep a processor busy, so few of its rows run at once
 	onlyShape     string // "": it runs on a node, a member and a leaf
 
@@ -86,7 +86,7 @@ const (
 	byPrefix
 )
 
-// variant returns a copy of the job that is changed, and that CI leaves out.
+// variant returns a copy of the job that is changed, and that -quick leaves out.
 func (j job) variant(name string, change func(*job)) job {
 	j.name, j.quick = name, false
 	change(&j)
