@@ -5,6 +5,8 @@ import (
 	"compress/gzip"
 	"io"
 	"strings"
+
+	"github.com/edgecache/edgecache/internal/base/gunzip"
 )
 
 const (
@@ -15,21 +17,22 @@ const (
 // A finder returns the first part of a text that begins in a range and is to be replaced. If there is none, length is 0.
 type finder func(text []byte, from, end int) (at, length int, with string)
 
-// A replacer is a body whose links lead to the mirror.
+// A replacer is a body whose links lead to the mirror. The body may be a stream that pauses at any byte, so the
+// replacer holds back only what may be the beginning of a link.
 type replacer struct {
 	from    io.Reader
-	packed  bool // from is still to be unpacked
 	find    finder
-	longest int  // how many bytes find sees after its range
-	byLines bool // find needs nothing beyond the end of a line, so a stream of lines is not held back
-	binary  bool // the body is no text, whatever its type says
-	changed bool // something was replaced
+	longest int // how many bytes find sees after its range
+	// unfinished returns where find would need further bytes, from an offset on, or else the length of the text.
+	unfinished func(text []byte, from int) int
+	binary     bool // the body is no text, whatever its type says
+	changed    bool // something was replaced
 
 	in     []byte // was read, and may begin with a part of a link
 	sent   int    // so many bytes at the start of in are only there to be looked back at
 	out    bytes.Buffer
-	to     io.Writer // out, or packer
-	packer *gzip.Writer
+	to     io.Writer    // out, or packer
+	packer *gzip.Writer // nil: the body is plain
 	err    error
 }
 
@@ -63,18 +66,17 @@ func spellings(links []Link, base string) (spelled []Link, longest int) {
 }
 
 func newReplacer(body io.Reader, packed bool, longest int, find finder) *replacer {
-	r := &replacer{from: body, packed: packed, find: find, longest: longest}
+	r := &replacer{from: body, find: find, longest: longest, unfinished: unfinishedLink}
 	r.in, r.to = make([]byte, 0, lookBehind+replacerPiece+longest), &r.out
+	if packed {
+		r.from = gunzip.NewReader(body)
+		r.packer, _ = gzip.NewWriterLevel(&r.out, gzip.BestSpeed) // the level is valid
+		r.to = r.packer
+	}
 	return r
 }
 
 func (r *replacer) Read(p []byte) (int, error) {
-	if r.packed {
-		r.packed = false
-		r.from, r.err = gzip.NewReader(r.from)
-		r.packer, _ = gzip.NewWriterLevel(&r.out, gzip.BestSpeed) // the level is valid
-		r.to = r.packer
-	}
 	for r.out.Len() == 0 && r.err == nil {
 		r.advance()
 	}
@@ -84,20 +86,32 @@ func (r *replacer) Read(p []byte) (int, error) {
 	return r.out.Read(p)
 }
 
-// advance reads a piece. It holds back the end, where a link or the byte after it may be cut.
+// advance reads a piece, and writes all of it that further bytes cannot change.
 func (r *replacer) advance() {
 	var n int
 	n, r.err = r.from.Read(r.in[len(r.in):cap(r.in)])
 	r.in = r.in[:len(r.in)+n]
 	r.binary = r.binary || bytes.IndexByte(r.in, 0) >= 0
-	end := max(len(r.in)-r.longest, 0)
-	if r.byLines {
-		end += bytes.LastIndexByte(r.in[end:], '\n') + 1
-	}
-	if r.err == io.EOF {
-		end = len(r.in)
-	}
 	done := r.sent
+	if r.err == io.EOF || r.binary {
+		done = r.replace(done, len(r.in))
+	} else {
+		done = r.replace(done, len(r.in)-r.longest)
+		done = r.replace(done, r.unfinished(r.in, done))
+	}
+	switch {
+	case r.packer == nil:
+	case r.err == io.EOF:
+		_ = r.packer.Close() // see write
+	case done > r.sent:
+		_ = r.packer.Flush() // see write
+	}
+	r.sent = min(done, lookBehind)
+	r.in = r.in[:copy(r.in, r.in[done-r.sent:])]
+}
+
+// replace writes a range of r.in with its links replaced. It returns how far it has come, since a link may end later.
+func (r *replacer) replace(done, end int) int {
 	for !r.binary && done < end {
 		at, length, with := r.find(r.in, done, end)
 		if length == 0 {
@@ -107,13 +121,29 @@ func (r *replacer) advance() {
 		r.write([]byte(with))
 		done, r.changed = at+length, true
 	}
-	end = max(end, done)
-	r.write(r.in[done:end])
-	r.sent = min(end, lookBehind)
-	r.in = r.in[:copy(r.in, r.in[end-r.sent:])]
-	if r.err == io.EOF && r.packer != nil {
-		_ = r.packer.Close() // see write
+	if done < end {
+		r.write(r.in[done:end])
 	}
+	return max(done, end)
+}
+
+// unfinishedLink returns where a URL or a reference begins that reaches to the end of a text, or else that end.
+func unfinishedLink(text []byte, from int) int {
+	const scheme = "http"
+	lastWord := from + bytes.LastIndexAny(text[from:], blanks+`"<>`) + 1
+	for at := from; at < len(text); at++ {
+		start := text[at:min(at+len(scheme), len(text))]
+		if at >= lastWord && strings.EqualFold(string(start), scheme[:len(start)]) {
+			return at
+		}
+		if !beginsReference[text[at]] {
+			continue
+		}
+		if ref, ok := referenceAt(text, at); ok && at+len(ref.raw) == len(text) {
+			return at
+		}
+	}
+	return len(text)
 }
 
 func (r *replacer) write(b []byte) { _, _ = r.to.Write(b) } // writing to memory does not fail

@@ -14,24 +14,61 @@ import (
 // longestTool bounds what may precede the scheme of a link, as "git+" and "sparse+" do.
 const longestTool = 16
 
+// A jsonState says where in JSON a reader is.
+type jsonState struct {
+	inString bool
+	opened   bool // it has read nothing of that string yet
+	escaped  bool // it has read the backslash of an escape
+}
+
+// skipString reads to the end of the present string, or else of the text, and returns the offset that it has reached.
+func (s *jsonState) skipString(text []byte, at int) int {
+	inString, escaped := true, s.escaped
+	for ; at < len(text) && inString; at++ {
+		inString, escaped = escaped || text[at] != '"', !escaped && text[at] == '\\'
+	}
+	*s = jsonState{inString: inString, escaped: escaped}
+	return at
+}
+
+// unfinishedLink is [unfinishedLink] for JSON that has this state at from. A string may be a link until it has a blank.
+func (s jsonState) unfinishedLink(text []byte, from int) int {
+	for {
+		if s.inString {
+			start, opened := from, s.opened
+			from = s.skipString(text, from)
+			if s.inString && opened && isFreeOfBlanks(text[start:]) {
+				return start
+			}
+		}
+		quote := bytes.IndexByte(text[from:], '"')
+		if quote < 0 {
+			return unfinishedLink(text, from)
+		}
+		from += quote + 1
+		s = jsonState{inString: true, opened: true}
+	}
+}
+
+func isFreeOfBlanks(text []byte) bool {
+	_, ok := urlInString(text)
+	return ok
+}
+
 // newJSONReplacer shows find the links of a body, and what lies outside of its strings.
 func newJSONReplacer(body io.Reader, packed bool, find finder) *replacer {
-	var opened, inString, escaped bool
+	var state jsonState
 	r := newReplacer(body, packed, longestTool+longestReference, func(text []byte, at, end int) (int, int, string) {
 		for at < end {
-			if opened {
-				opened = false
+			if state.opened {
+				state.opened = false
 				scheme := at + toolLength(text[at:])
-				if from, length, with := find(text, scheme, min(scheme+1, len(text))); length > 0 {
-					if _, isURL := urlInString(text[scheme:]); isURL {
-						return from, length, with
-					}
+				if from, length, with := find(text, scheme, min(scheme+1, len(text))); length > 0 && isFreeOfBlanks(text[scheme:]) {
+					return from, length, with
 				}
 			}
-			if inString {
-				for ; at < end && inString; at++ {
-					inString, escaped = escaped || text[at] != '"', !escaped && text[at] == '\\'
-				}
+			if state.inString {
+				at = state.skipString(text[:end], at)
 				continue
 			}
 			quote := end
@@ -41,11 +78,12 @@ func newJSONReplacer(body io.Reader, packed bool, find finder) *replacer {
 			if from, length, with := find(text, at, quote); length > 0 {
 				return from, length, with
 			}
-			at, opened, inString = quote+1, quote < end, quote < end
+			at = quote + 1
+			state = jsonState{inString: quote < end, opened: quote < end}
 		}
 		return end, 0, ""
 	})
-	r.byLines = true
+	r.unfinished = func(text []byte, from int) int { return state.unfinishedLink(text, from) }
 	return r
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/edgecache/edgecache/internal/base/gunzip"
 	"github.com/edgecache/edgecache/mirror"
 )
 
@@ -54,4 +55,59 @@ func TestAPackedIndexStaysPackedAndHalfOfOneFails(t *testing.T) {
 	if _, err := read([]byte("not packed at all")); !errors.Is(err, gzip.ErrHeader) {
 		t.Errorf("no gzip: %v", err)
 	}
+}
+
+func TestAStreamIsHeldBackOnlyWithinALink(t *testing.T) {
+	type rewrite = func(body io.Reader, packed bool) io.Reader
+	index := func(json bool) rewrite {
+		return func(body io.Reader, packed bool) io.Reader {
+			return indexBelowAPath().RelinkIndex(body, packed, "/a/", mirror.View{Base: "http://m", JSON: json})
+		}
+	}
+	text := func(body io.Reader, packed bool) io.Reader {
+		return mirror.ReplaceLinks(body, packed, links, "http://m")
+	}
+	json := func(body io.Reader, packed bool) io.Reader {
+		return jsonLinks().Replace(body, packed, "/a", "http://m", true)
+	}
+	for _, row := range []struct {
+		rewrite    rewrite
+		sent, want string
+	}{
+		{text, `<p>step 1</p>`, `<p>step 1</p>`},
+		{text, "at: http://f.example/a\n...", "at: http://m/f/a\n..."},
+		{text, `<a href="http://f.exa`, `<a href="`},
+		{json, `{"event": "started"}` + "\n", `{"event": "started"}` + "\n"},
+		{json, `[{"url":"https://o.example/v1/a","done":true,"part":0.5},`, `[{"url":"http://m/a","done":true,"part":0.5},`},
+		{json, `{"a\\":"\"","text":"it beg`, `{"a\\":"\"","text":"it beg`},
+		{json, `{"url":"git+https://o.example/v1/a`, `{"url":"`},
+		{index(false), `<a href="/simple/b/">b</a>`, `<a href="../b/">b</a>`},
+		{index(false), `<a href="/simple/b`, `<a href="`},
+		{index(true), `{"url":"https://o.example/simple/a.whl"}`, `{"url":"http://m/a.whl"}`},
+	} {
+		var packed bytes.Buffer
+		z := gzip.NewWriter(&packed)
+		io.WriteString(z, row.sent)
+		z.Flush()
+		for isPacked, sent := range map[bool]io.Reader{false: strings.NewReader(row.sent), true: &packed} {
+			if got := untilPause(sent, isPacked, row.rewrite); got != row.want {
+				t.Errorf("of %s (packed: %t) came %s, want %s", row.sent, isPacked, got, row.want)
+			}
+		}
+	}
+}
+
+// untilPause returns the text that a client has when a rewrite begins to wait for more than was sent.
+func untilPause(sent io.Reader, packed bool, rewrite func(io.Reader, bool) io.Reader) string {
+	var received, atPause bytes.Buffer
+	pause := readerFunc(func([]byte) (int, error) {
+		atPause.Write(received.Bytes())
+		return 0, io.ErrNoProgress
+	})
+	io.Copy(struct{ io.Writer }{&received}, rewrite(io.MultiReader(sent, pause), packed))
+	if !packed {
+		return atPause.String()
+	}
+	text, _ := io.ReadAll(gunzip.NewReader(&atPause)) // it has no end yet
+	return string(text)
 }

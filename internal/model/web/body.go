@@ -2,12 +2,13 @@ package web
 
 import (
 	"bytes"
-	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
 	"sync"
 	"sync/atomic"
+
+	"github.com/edgecache/edgecache/internal/base/gunzip"
 )
 
 // MostBytes is the size of a whole body that any handler may read or make. One with much memory may have larger ones.
@@ -66,7 +67,7 @@ func (b *Body) LoadUpTo(most int, count func(n int) error) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case b.Gzip:
-		return readUpTo(most, counted{&unpacker{packed: bytes.NewReader(sent)}, count})
+		return readUpTo(most, counted{gunzip.NewReader(bytes.NewReader(sent)), count})
 	case len(sent) > most:
 		return nil, TooLarge(most)
 	}
@@ -123,24 +124,9 @@ func (b *Body) Open() (r io.Reader, waits bool, err error) {
 		r = bytes.NewReader(sent)
 	}
 	if b.Gzip {
-		r = &unpacker{packed: r}
+		r = gunzip.NewReader(r)
 	}
 	return r, waits, err
-}
-
-// An unpacker reads gzip. Unlike [gzip.NewReader], it waits for nothing until it is read. No bytes are an empty body.
-type unpacker struct {
-	packed io.Reader
-	plain  *gzip.Reader
-}
-
-func (u *unpacker) Read(to []byte) (n int, err error) {
-	if u.plain == nil {
-		if u.plain, err = gzip.NewReader(u.packed); err != nil {
-			return 0, err
-		}
-	}
-	return u.plain.Read(to)
 }
 
 // Take returns the body as it is sent: its bytes if they are in memory, and otherwise, only once, its stream.

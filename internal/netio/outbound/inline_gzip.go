@@ -1,11 +1,12 @@
 package outbound
 
 import (
-	"compress/gzip"
 	"io"
 	"maps"
 	"net/http"
 	"strings"
+
+	"github.com/edgecache/edgecache/internal/base/gunzip"
 )
 
 // asksForGzip reports whether an [http.Transport] would ask for gzip of its own accord, and unpack the response.
@@ -29,22 +30,10 @@ func unpack(resp *http.Response) {
 	}
 	delete(resp.Header, "Content-Encoding")
 	delete(resp.Header, "Content-Length")
-	resp.Body, resp.ContentLength, resp.Uncompressed = &gzipBody{ReadCloser: resp.Body}, -1, true
+	resp.Body, resp.ContentLength, resp.Uncompressed = &gzipBody{gunzip.NewReader(resp.Body), resp.Body}, -1, true
 }
 
-// A gzipBody reads the header of gzip with the first Read, because a stream may be silent until then.
 type gzipBody struct {
-	io.ReadCloser
-	plain *gzip.Reader
-	err   error
-}
-
-func (b *gzipBody) Read(p []byte) (int, error) {
-	if b.plain == nil && b.err == nil {
-		b.plain, b.err = gzip.NewReader(b.ReadCloser)
-	}
-	if b.err != nil {
-		return 0, b.err
-	}
-	return b.plain.Read(p)
+	io.Reader
+	io.Closer
 }
