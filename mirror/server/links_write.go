@@ -44,8 +44,11 @@ func (r *restoring) restore(ctx context.Context, write *mirror.Passed) error {
 		return refuse(http.StatusUnsupportedMediaType, "the mirror restores the origin's links in JSON, and cannot unpack this body; send it plain or with gzip")
 	}
 	restored := func(body io.Reader) io.Reader { return r.setup.jsonLinks.Restore(body, packed, write.Target, r.base) }
-	if write.Length < 0 && coding == "" && obstacle == "" { // it may be a stream, whose lines the origin answers as they come
-		write.Body = restored(write.Body)
+	// A body in chunks may be a stream, whose lines the origin answers as they come. A PUT counts only as a
+	// whole, and the origin may store its very bytes, which packing them again would change.
+	mayBeStream := write.Length < 0 && (!packed || write.Method != http.MethodPut)
+	if mayBeStream && obstacle == "" {
+		write.Body = restoredStream{restored(write.Body), r.upload}
 		return nil
 	}
 
@@ -112,8 +115,25 @@ func unreadable(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return refuse(http.StatusServiceUnavailable, "the mirror has stopped reading the body; nothing was written")
 	}
-	return malformed("the body is not what its Content-Encoding says")
+	return wrongCoding()
 }
+
+// A restoredStream blames the client for gzip that cannot be unpacked. The origin would otherwise seem to have failed.
+type restoredStream struct {
+	io.Reader
+	upload *upload
+}
+
+func (s restoredStream) Read(p []byte) (int, error) {
+	n, err := s.Reader.Read(p)
+	if err == nil || err == io.EOF || err == errDetached {
+		return n, err
+	}
+	s.upload.failure.CompareAndSwap(nil, wrongCoding())
+	return n, err
+}
+
+func wrongCoding() *refusal { return malformed("the body is not what its Content-Encoding says") }
 
 // An untilDone ends with its context, because a packed body may unpack for a long time.
 type untilDone struct {

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"bufio"
 	"compress/gzip"
 	"compress/zlib"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/edgecache/edgecache/internal/base/gunzip"
 	"github.com/edgecache/edgecache/mirror"
 )
 
@@ -152,5 +154,39 @@ func TestADocumentThatIsWrittenBackStaysAsItWas(t *testing.T) {
 				t.Errorf("%s, %s: the origin has %s", name, format, s.at("/docs/a"))
 			}
 		}
+	}
+}
+
+func TestPackedStreamsOfJSONFlowInBothDirections(t *testing.T) {
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		must(0, http.NewResponseController(w).EnableFullDuplex())
+		line, err := bufio.NewReader(gunzip.NewReader(r.Body)).ReadString('\n')
+		if err != nil {
+			panic(http.ErrAbortHandler)
+		}
+		w.Header().Set("Content-Type", "application/x-ndjson")
+		w.Header().Set("Content-Encoding", "gzip")
+		z := gzip.NewWriter(w)
+		fmt.Fprintf(z, "[%t, %s]\n", strings.Contains(line, r.Host), strings.TrimSpace(line))
+		must(0, z.Flush())
+		w.(http.Flusher).Flush()
+		_, _ = io.Copy(io.Discard, r.Body)
+	}, func(c *config) { c.mirror.Rules = []mirror.Rule{{Path: "*", ReplaceLinks: true}} })
+	begin := func(chunk string) *client {
+		request := head("POST /talk", "Content-Type: application/x-ndjson", "Content-Encoding: gzip", "Transfer-Encoding: chunked", withGzip)
+		return n.dial().send(request + fmt.Sprintf("%x\r\n%s\r\n", len(chunk), chunk))
+	}
+	var first strings.Builder
+	z := gzip.NewWriter(&first)
+	must(io.WriteString(z, `"http://localhost/a"`+"\n"))
+	must(0, z.Flush())
+	c := begin(first.String())
+	defer c.Close()
+	got, err := bufio.NewReader(gunzip.NewReader(c.begin("POST").Body)).ReadString('\n')
+	if got != `[true, "http://localhost/a"]`+"\n" {
+		t.Errorf("the first line is %q, %v", got, err)
+	}
+	if r := begin("not packed at all").reply("POST"); r.StatusCode != http.StatusBadRequest {
+		t.Errorf("without gzip: %s", r)
 	}
 }
