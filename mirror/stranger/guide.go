@@ -2,20 +2,24 @@ package stranger
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"encoding/xml"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
-
-	"github.com/temoto/robotstxt"
 
 	"github.com/edgecache/edgecache/mirror"
 )
 
-// maxGuide is the size that sitemaps.org allows an unpacked sitemap.
-const maxGuide = 50 << 20
+const (
+	// maxGuide is the size that sitemaps.org allows an unpacked sitemap.
+	maxGuide = 50 << 20
+	// maxDepth bounds the memory for elements that never end.
+	maxDepth = 1000
+)
 
 // LinksOfGuide is [LinksOf] for robots.txt or a sitemap. The body may be packed with gzip, as a file and once more in transit.
 func LinksOfGuide(target string, status int, h http.Header, body []byte) *Links {
@@ -29,84 +33,82 @@ func LinksOfGuide(target string, status int, h http.Header, body []byte) *Links 
 	}
 	body = bytes.TrimPrefix(body, []byte("\ufeff"))
 	links := &Links{robots: parseRobots(string(body))}
-	links.readSitemap(body)
+	links.readSitemap(target, body)
 	return links.sorted()
 }
 
-// readSitemap takes a list of pages or an index of such lists, in XML, or one URL in each line.
-func (l *Links) readSitemap(body []byte) {
+// readSitemap takes each form that sitemaps.org allows: a list of pages or an index of such lists in XML,
+// a feed in RSS or Atom, or one URL in each line.
+func (l *Links) readSitemap(target string, body []byte) {
+	own, err := url.ParseRequestURI(target)
+	if err != nil {
+		return
+	}
 	d := xml.NewDecoder(bytes.NewReader(body))
-	d.Strict, d.CharsetReader = false, func(_ string, text io.Reader) (io.Reader, error) { return text, nil } // URLs are ASCII
-	isIndex, inEntry := false, true
-	for token, err := d.RawToken(); err == nil; token, err = d.RawToken() {
+	d.Strict = false
+	d.CharsetReader = func(_ string, text io.Reader) (io.Reader, error) { return text, nil } // URLs are ASCII
+
+	bases := []*url.URL{own} // for Atom's relative links: that of the file, and one for each open element
+	isIndex := false
+	textHasURLs := true // a plain list has no element
+	for token, err := d.RawToken(); err == nil && len(bases) <= maxDepth; token, err = d.RawToken() {
 		switch token := token.(type) {
 		case xml.StartElement:
-			isIndex, inEntry = isIndex || token.Name.Local == "sitemapindex", token.Name.Local == "loc"
+			name, base := token.Name.Local, baseOf(token, bases[len(bases)-1])
+			bases = append(bases, base)
+			isIndex = isIndex || name == "sitemapindex"
+			textHasURLs = name == "loc" || name == "link"
+			if to := pageOfAtomLink(token, base); to != nil {
+				l.followed = append(l.followed, digestOfLink(to.Host, to.RequestURI()))
+			}
 		case xml.EndElement:
-			inEntry = false
+			bases = bases[:max(len(bases)-1, 1)]
+			textHasURLs = false
 		case xml.CharData:
-			for entry := range bytes.FieldsSeq(token) {
-				switch to, err := url.Parse(string(entry)); {
-				case !inEntry || err != nil || to.Host == "":
-				case isIndex:
-					l.sitemaps = append(l.sitemaps, to)
-				default:
-					l.followed = append(l.followed, digestOfLink(to.Host, to.RequestURI()))
-				}
+			if textHasURLs {
+				l.readEntries(token, isIndex)
 			}
 		}
 	}
 }
 
-// robots are the rules of a robots.txt for the stranger. nil allows everything.
-type robots struct {
-	group    *robotstxt.Group
-	sitemaps []*url.URL
-}
-
-// anchor goes before each rule and each target, because the library lets a rule with * or $ match in the middle of a path.
-const anchor = "/\x01"
-
-// parseRobots gives the library only the lines of RFC 9309, and those in one spelling. It would
-// reject the whole file for a Crawl-delay that is no number, or for a rule before the first group.
-func parseRobots(text string) *robots {
-	r, lines := new(robots), []string{"user-agent: -", "disallow:"}
-	for line := range strings.FieldsFuncSeq(text, func(c rune) bool { return c == '\r' || c == '\n' }) {
-		line, _, _ = strings.Cut(line, "#")
-		key, value, _ := strings.Cut(line, ":")
-		switch key, value = strings.ToLower(strings.TrimSpace(key)), strings.TrimSpace(value); key {
-		case "user-agent":
-			if value, _, _ = strings.Cut(value, "/"); value != "*" && !strings.EqualFold(value, agent) {
-				value = "-"
-			}
-			lines = append(lines, key+": "+value)
-		case "allow", "disallow":
-			if value != "" {
-				value = anchor + spelled(value)
-			}
-			lines = append(lines, key+": "+value)
-		case "sitemap":
-			if to, err := url.Parse(value); err == nil && value != "" {
-				r.sitemaps = append(r.sitemaps, to)
-			}
+// readEntries takes the whole URLs in a text. Those of an index lead to further sitemaps.
+func (l *Links) readEntries(text []byte, isIndex bool) {
+	for entry := range bytes.FieldsSeq(text) {
+		switch to, err := url.Parse(string(entry)); {
+		case err != nil || to.Host == "":
+		case isIndex:
+			l.sitemaps = append(l.sitemaps, to)
+		default:
+			l.followed = append(l.followed, digestOfLink(to.Host, to.RequestURI()))
 		}
 	}
-	parsed, err := robotstxt.FromString(strings.Join(lines, "\n") + "\n")
-	if err != nil {
-		parsed, _ = robotstxt.FromString("user-agent: *\ndisallow: /\n") // it is valid
-	}
-	r.group = parsed.FindGroup(agent)
-	return r
 }
 
-func (r *robots) allows(target string) bool {
-	return r == nil || r.group.Test(anchor+spelled(target))
+// pageOfAtomLink returns nil unless an element links to a page. Other relations, such as edit, may act.
+func pageOfAtomLink(e xml.StartElement, base *url.URL) *url.URL {
+	href, rel := attribute(e, xml.Name{Local: "href"}), attribute(e, xml.Name{Local: "rel"})
+	isPage := rel == "" || rel == "alternate"
+	if e.Name.Local != "link" || href == "" || !isPage {
+		return nil
+	}
+	to, _ := base.Parse(href) // nil is provided for
+	return to
 }
 
-// spelled makes equal paths equal, whichever of their bytes are percent-encoded (RFC 9309, section 2.2.2).
-func spelled(path string) string {
-	if plain, err := url.PathUnescape(path); err == nil {
-		path = plain
+// baseOf returns the URL against which the links in an element are resolved.
+func baseOf(e xml.StartElement, outer *url.URL) *url.URL {
+	written := attribute(e, xml.Name{Space: "xml", Local: "base"})
+	if written == "" {
+		return outer
 	}
-	return string(mirror.AppendEscaped(nil, path, "*$/?=&"))
+	own, _ := outer.Parse(written) // nil is provided for
+	return cmp.Or(own, outer)
+}
+
+func attribute(e xml.StartElement, name xml.Name) string {
+	if at := slices.IndexFunc(e.Attr, func(a xml.Attr) bool { return a.Name == name }); at >= 0 {
+		return strings.TrimSpace(e.Attr[at].Value)
+	}
+	return ""
 }

@@ -4,32 +4,8 @@ import (
 	"bytes"
 	"compress/gzip"
 	"net/http"
-	"strings"
 	"testing"
 )
-
-func TestWhatRobotsTxtAllows(t *testing.T) {
-	for _, c := range []struct{ text, allowed, disallowed string }{
-		{"", "/ /a", ""},
-		{"<html><body>Disallow: /</body>", "/a", ""},
-		{"\ufeffUser-Agent: *\rDisallow: /vote/ # acts\r\nAllow: /vote/results", "/vote /vote/results", "/vote/up /%76ote/up"},
-		{"user-agent: *\ndisallow: /\nallow: /$\nallow: /*.css$", "/ /a/b.css", "/admin/ /b.css?v=1"},
-		{"user-agent: *\ndisallow: /*?do=\ndisallow: /a*z", "/page /b/az", "/page?do=delete /abz"},
-		{"disallow: /a\nuser-agent: *\ncrawl-delay: soon\ndisallow: /büro\ndisallow: /\xff", "/a", "/b%C3%BCro /%FF"},
-		{"user-agent: *\ndisallow: /\n\nuser-agent: EdgeCache\ndisallow:", "/a", ""},
-		{"user-agent: edge\ndisallow:\nuser-agent: *\ndisallow: /a", "/b", "/a"},
-		{"user-agent: other\nuser-agent: edgecache/1\ndisallow: /a\nuser-agent: edgecache\ndisallow: /b", "/c", "/a /b"},
-	} {
-		rules := LinksOfGuide("/robots.txt", http.StatusOK, nil, []byte(c.text)).robots
-		for want, targets := range map[bool]string{true: c.allowed, false: c.disallowed} {
-			for target := range strings.FieldsSeq(targets) {
-				if rules.allows(target) != want {
-					t.Errorf("%q allows %s: %t", c.text, target, !want)
-				}
-			}
-		}
-	}
-}
 
 func TestWhatASitemapNames(t *testing.T) {
 	const list = `<?xml version="1.0" encoding="ISO-8859-1"?><urlset><url><loc> https://shop.example/a?b=1&amp;c=2 </loc><note>https://shop.example/note</note></url>
@@ -42,4 +18,26 @@ func TestWhatASitemapNames(t *testing.T) {
 		links := LinksOfGuide("/sitemap.xml", http.StatusOK, nil, []byte(body))
 		expectNames(t, links, Page, map[string]bool{"/a?b=1&c=2": true, "/d": true, "/e": false, "/note": false})
 	}
+}
+
+func TestAFeedIsASitemap(t *testing.T) {
+	const rss = `<rss version="2.0" xmlns:atom="http://www.w3.org/2005/Atom"><channel><atom:link rel="hub" href="https://shop.example/acts"/>
+		<item><link>https://shop.example/a?b=1&amp;c=2</link><description>see https://shop.example/text</description></item>
+		<item><link><![CDATA[https://shop.example/blog/d]]></link></item><item><link>https://shop.example/news/e</link></item></channel></rss>`
+	const atom = `<feed xmlns="http://www.w3.org/2005/Atom">
+		<entry><link href="https://shop.example/a?b=1&amp;c=2"/><link rel="edit" href="/acts"/><id>https://shop.example/text</id></entry>
+		<entry xml:base="/blog/"><link rel="alternate" href="d"/></entry><entry><link href="e"></link></entry></feed>`
+	for _, feed := range []string{rss, atom} {
+		links := LinksOfGuide("/news/feed", http.StatusOK, nil, []byte(feed))
+		expectNames(t, links, Page, map[string]bool{"/a?b=1&c=2": true, "/blog/d": true, "/news/e": true, "/acts": false, "/text": false})
+	}
+}
+
+func FuzzGuide(f *testing.F) {
+	f.Add("User-agent: *\nDisallow: /a*%\nSitemap: /b")
+	f.Add(`<sitemapindex><loc>http://a/b</loc></sitemapindex>`)
+	f.Add(`</a><feed xml:base="a:b"><link href="%"/><link href="c"/></feed>`)
+	f.Fuzz(func(_ *testing.T, body string) {
+		LinksOfGuide("/feed", http.StatusOK, nil, []byte(body)).robots.allows("/a%2Fb?c=%")
+	})
 }

@@ -39,7 +39,7 @@ func (s *Stranger) obey(v *View) (_ *robots, lack string) {
 	case v.Declared:
 		return nil, ""
 	}
-	guide := s.read(v, "/robots.txt")
+	guide := s.read(v, robotsTarget)
 	switch {
 	case guide == nil:
 		return nil, LackRobots
