@@ -165,8 +165,10 @@ func digestOfLink(host, target string) uint64 {
 	if plain, err := url.PathUnescape(target); err == nil {
 		target = plain
 	}
-	return digest(strings.ToLower(host) + " " + target)
+	return digest(normalHost(host) + " " + target)
 }
+
+func normalHost(host string) string { return mirror.WithoutUsualPort(strings.ToLower(host)) }
 
 // Hosts are the names under which a visitor may know a site.
 type Hosts []string
@@ -176,7 +178,7 @@ func (site Hosts) TargetOf(to *url.URL) string {
 	if to == nil || to.Opaque != "" {
 		return ""
 	}
-	if to.Host != "" && !slices.ContainsFunc(site, func(host string) bool { return strings.EqualFold(host, to.Host) }) {
+	if to.Host != "" && !slices.ContainsFunc(site, func(host string) bool { return normalHost(host) == normalHost(to.Host) }) {
 		return ""
 	}
 	return to.RequestURI()

@@ -21,7 +21,7 @@ func expectNames(t *testing.T, links *Links, kind Kind, targets map[string]bool)
 }
 
 func TestWhereAPageLinks(t *testing.T) {
-	const page = `<A HREF=next?a=1&amp;b=2#top>x</A> <a href=" /b%C3%BCro "> <a href="https://Shop.example/whole">
+	const page = `<A HREF=next?a=1&amp;b=2#top>x</A> <a href=" /b%C3%BCro "> <a href="https://Shop.example:443/whole">
 		<a href="//other.example/foreign"> <!-- <a href="/comment"> --> <script>'<a href="/text">'</script>
 		<a href="/like" rel="external NoFollow"> <a rel=ugc href="/spam"> <img src="/pixel"> <iframe src="/frame"></iframe>
 		<form action="/form"></form> <a href="/it's ü"> <a href="%zz"> <base href="/deep/"><a href="er">`
@@ -61,7 +61,8 @@ func TestWhenAResponseSaysNofollow(t *testing.T) {
 }
 
 func TestWhereARedirectLeadsOnTheSite(t *testing.T) {
-	for location, want := range map[string]string{"en/": "/en/", "https://shop.example/de/?a": "/de/?a", "https://login.example/": "", "mailto:a": "", "%zz": ""} {
+	for location, want := range map[string]string{"en/": "/en/", "https://shop.example/de/?a": "/de/?a", "HTTP://Shop.example:80/": "/",
+		"http://shop.example:81/": "", "https://login.example/": "", "mailto:a": "", "%zz": ""} {
 		if got := (Hosts{"shop.example"}).TargetOf(LinksOf("/", http.StatusFound, http.Header{"Location": {location}}, nil).redirect); got != want {
 			t.Errorf("%s: got %q, want %q", location, got, want)
 		}
