@@ -131,6 +131,7 @@ func advices() map[string]advice {
 		"the node's login, and private": {want: traffic.StorePrivate, origin: responds("one", cc, "private"), read: user, guarded: true, keys: login, follows: []string{login + ", store_private: true"}},
 		"private without a token":       {want: traffic.ContentFile, origin: responds("one", cc, "private"), read: plain, follows: []string{rule("content: file")}},
 		"a private page":                {origin: responds("one", cc, "private", "Content-Type", "text/html"), read: plain},
+		"private data of a site":        {origin: responds("one", cc, "private", "Content-Type", "application/json"), read: plain, keys: "profile: site"},
 		"a session":                     {want: traffic.SeparateCredentials, origin: responds("one"), read: reads("GET /{url}", "Cookie", "session=ann"), follows: []string{separate}},
 		"a session of a site":           {origin: responds("one"), read: reads("GET /{url}", "Cookie", "session=ann"), keys: "profile: site"},
 		"a cookie of analytics":         {want: traffic.DropCookies, origin: public, read: reads("GET /{url}", "Cookie", "_ga={new}"), follows: []string{rule("drop_cookies: [_ga]")}},

@@ -47,8 +47,8 @@ func TestTheForecastOfPageViewsIsWhatAnOutageGives(t *testing.T) {
 		"a user's own page": {path: "/own", cookie: "user=ann", want: none + "a stranger does not get this page"},
 		"one-time links":    {path: "/reset/{new}", want: none + "no public page links to the URL[^}]* fails 100 % of the page views"},
 		"no lifetime":       {path: "/a.php", want: all},
-		"robots.txt":        {path: "/closed.php", want: none + "robots.txt disallows the URL[^}]*`content: file`"},
-		"the remedy":        {keys: ", rules: [{path: /closed*, content: file}]", path: "/closed", cookie: "user=ann", want: all},
+		"robots.txt":        {path: "/closed.php", want: none + "robots.txt disallows the URL"},
+		"a rule":            {keys: ", rules: [{path: /closed*, content: file}]", path: "/closed", cookie: "user=ann", want: all},
 		"no stranger":       {keys: ", fetch_as_stranger: false", path: "/a", want: none + "fetch_as_stranger is off[^}]* Remedy:}"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -73,6 +73,9 @@ func TestTheForecastOfPageViewsIsWhatAnOutageGives(t *testing.T) {
 				return fmt.Sprintf("%+v", n.Coverage())
 			}
 			awaitMatch(t, row.want, viewsOn)
+			if forecast := viewsOn(); strings.Contains(forecast, "`content") {
+				t.Errorf("a rule is advised that has the stranger fetch unpublished URLs: %s", forecast)
+			}
 			server.Close()
 			if got := view(); (got == "200 one") != (row.want == all) {
 				t.Errorf("the outage gives %q", got)

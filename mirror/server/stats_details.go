@@ -118,6 +118,9 @@ func (m *meter) needsOfResponse(resp *http.Response) (traffic.Settings, bool) {
 		return 0, false
 	}
 	personal := m.setup.First(mirror.RoleCredential, m.request.fields) != ""
+	if !personal && m.setup.hasStranger && forbidsSharing(resp.Header) { // a rule would send the stranger to URLs that may act, or that refuse it
+		return 0, false
+	}
 	if !personal && m.lacksContentRule(status, resp.Header) {
 		return traffic.ContentFile, true
 	}
@@ -132,12 +135,15 @@ func (m *meter) needsOfResponse(resp *http.Response) (traffic.Settings, bool) {
 	return 0, false
 }
 
+func forbidsSharing(h http.Header) bool {
+	cc := headers.ParseCacheControl(h["Cache-Control"])
+	return cc.Private || cc.NoStore
+}
+
 // lacksContentRule reports whether an anonymous response says private or no-store, and the key `content` would have it kept.
 func (m *meter) lacksContentRule(status int, h http.Header) bool {
-	cc := headers.ParseCacheControl(h["Cache-Control"])
-	forbidden := cc.Private || cc.NoStore
 	// A private page often has a token for its forms, so it gets no such advice.
-	if !forbidden || m.setup.own || strings.Contains(h.Get("Content-Type"), "html") {
+	if !forbidsSharing(h) || m.setup.own || strings.Contains(h.Get("Content-Type"), "html") {
 		return false
 	}
 	without, _ := m.try(0, false, status, h)

@@ -335,16 +335,15 @@ func (s *Stranger) setLack(v *View, lack string) {
 	s.urls.of(v.URL).lack = lack
 }
 
-// These are the results of [Stranger.Lack].
+// These are the results of [Stranger.Lack]. They advise no rule: its path would also cover the URLs that act, such as
+// the editor of a wiki, and the pages that the origin keeps from strangers.
 const (
 	LackSecret     = "the URL has a signature or a secret parameter, so the node does not fetch it as a stranger"
-	LackLink       = "no public page links to the URL without nofollow, and no sitemap has it, so the node does not fetch it as a stranger" + declare
-	LackDisallowed = "robots.txt disallows the URL, so the node does not fetch it as a stranger" + declare
-	LackRobots     = "the node could not read robots.txt, so it fetches nothing as a stranger" + declare
+	LackLink       = "no public page links to the URL without nofollow, and no sitemap has it, so the node does not fetch it as a stranger"
+	LackDisallowed = "robots.txt disallows the URL, so the node does not fetch it as a stranger"
+	LackRobots     = "the node could not read robots.txt, so it fetches nothing as a stranger"
 	LackAllowance  = "the stranger has used up its allowance, and adds only a tenth to the origin's calls"
-	LackRefused    = "a stranger does not get this page" + declare
+	LackRefused    = "a stranger does not get this page"
 	LackFailed     = "the stranger's fetch has failed, or the page has more than 2 MiB"
 	LackBanned     = "the origin limits the node's stranger, although visitors get its pages"
-
-	declare = "; if anybody may read the path, and reading it changes nothing, give it a rule with `content: file`"
 )
