@@ -34,6 +34,29 @@ func (o *Options) hasCountingCookie(line string) bool {
 	return false
 }
 
+// ReplacesCookie reports whether a line of Set-Cookie names one of the cookies in some lines of Cookie.
+// A request does not tell the domains and paths of its cookies, so the name decides.
+func ReplacesCookie(setCookie string, lines []string) bool {
+	set, _, _ := strings.Cut(setCookie, ";")
+	for _, line := range lines {
+		for pair := range strings.SplitSeq(line, ";") {
+			if strings.TrimSpace(pair) != "" && cookieName(pair) == cookieName(set) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// cookieName returns "" for a pair without =, as browsers do.
+func cookieName(pair string) string {
+	name, _, hasName := strings.Cut(pair, "=")
+	if !hasName {
+		return ""
+	}
+	return strings.TrimSpace(name)
+}
+
 // matchesCookie reports whether any glob matches. A profile has dozens, most of which their first bytes rule out.
 func matchesCookie(globs []string, name string) bool {
 	for _, glob := range globs {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
@@ -208,6 +209,10 @@ func (c *conn) beginRelayed(resp *outbound.Reply, cacheStatus string) {
 func (c *conn) editHeader(resp *outbound.Reply) {
 	if c.setup.own { // with the session of the node's credential, a client would have all of its rights
 		resp.Del("Set-Cookie")
+	}
+	if len(c.request.withheldCookies) > 0 && resp.Get("Set-Cookie") != "" {
+		h := resp.Response().Header
+		h["Set-Cookie"] = slices.DeleteFunc(slices.Clone(h["Set-Cookie"]), c.request.wouldLoseCookie) // the stranger still reads the origin's
 	}
 	if rule := c.setup.Rule(c.request.target); rule.ChangesResponses() {
 		h := resp.Response().Header

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"net/http"
 	"runtime"
 	"strings"
@@ -52,6 +53,33 @@ func TestOnlyCookiesThatCountMakeAPagePersonal(t *testing.T) {
 		}
 		if n.expect(200, "POST /a", c.lines...); n.lastCall().Header["Cookie"] == nil {
 			t.Errorf("%q: a form has lost its cookies", c.lines)
+		}
+	}
+}
+
+func TestNoResponseReplacesACookieThatTheOriginHasNotSeen(t *testing.T) {
+	forwards := cacheable(guest.forward)
+	for name, change := range map[string]func(*config){"alone": func(*config) {}, "by a handler": forwards.on("api")} {
+		for _, caching := range []string{forCaches, "Cache-Control: private", "Vary: *"} {
+			origin := answers("page", aPage, caching, "Set-Cookie: cart =new; Path=/", "Set-Cookie: seen=1", "Set-Cookie: theme=; Max-Age=0")
+			n := start(t, origin, website, change, func(c *config) { c.mirror.SessionCookies = []string{"currency"} })
+			visitor := n.dial()
+			for i, c := range []struct {
+				method, cookies string
+				want            string
+			}{
+				{"GET", "cart=3; Seen=1", "seen"}, {"HEAD", "cart=3", "seen"}, {"GET", "other=cart", "cart seen"},
+				{"GET", "cart=3; currency=eur", "cart seen theme"}, {"POST", "cart=3", "cart seen theme"},
+			} {
+				r := visitor.send(head(fmt.Sprint(c.method, " /", i), "Cookie: "+c.cookies, "Cookie: theme=dark")).reply(c.method)
+				var got []string
+				for _, cookie := range r.Cookies() {
+					got = append(got, cookie.Name)
+				}
+				if strings.Join(got, " ") != c.want {
+					t.Errorf("%s, %s: %s with %s gets %q", name, caching, c.method, c.cookies, got)
+				}
+			}
 		}
 	}
 }

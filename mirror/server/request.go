@@ -28,6 +28,8 @@ type request struct {
 	size           int           // of the headers
 	old            bool          // HTTP/1.0
 	lines          [][]byte
+
+	withheldCookies []string // the lines that [request.drop] has taken out of fields
 }
 
 // read reads a head. It calls wait once if it has to wait for the rest. Whatever two
@@ -74,6 +76,8 @@ func (r *request) readAny(in *bufio.Reader, wait func()) error {
 
 func (r *request) reset() {
 	r.method, r.target, r.fields, r.length, r.size, r.old = "", "", r.fields[:0], 0, 0, false
+	clear(r.withheldCookies)
+	r.withheldCookies = r.withheldCookies[:0]
 }
 
 // canonicalize is [headers.NewField], but rewrites the name in its buffer.
@@ -244,7 +248,7 @@ func (r *request) lists(name, word string) bool {
 	return false
 }
 
-// drop removes a header.
+// drop removes a header. It remembers cookies, because the origin may take a visitor without them for a new one, and set them anew.
 func (r *request) drop(name string) {
 	if !r.has(name) {
 		return
@@ -253,9 +257,16 @@ func (r *request) drop(name string) {
 	for _, f := range r.fields {
 		if !sameName(f.Name, name) {
 			kept = append(kept, f)
+		} else if f.Name == "Cookie" {
+			r.withheldCookies = append(r.withheldCookies, f.Value)
 		}
 	}
 	r.fields = kept
+}
+
+// wouldLoseCookie reports whether a line of Set-Cookie replaces a cookie that the origin has not seen.
+func (r *request) wouldLoseCookie(setCookie string) bool {
+	return mirror.ReplacesCookie(setCookie, r.withheldCookies)
 }
 
 // replace gives a header one line, which comes last.

@@ -321,7 +321,9 @@ func (c *conn) describeExchange(h *head, a *registry.Answer) {
 		}
 		_, c.exchange = c.setup.Rule(c.request.target).ReplaceFields(c.exchange) // the head has those that the rule sets
 		for _, f := range c.exchange {
-			c.line(f.Name, f.Value)
+			if f.Name != "Set-Cookie" || !c.request.wouldLoseCookie(f.Value) {
+				c.line(f.Name, f.Value)
+			}
 		}
 	case !a.Hit && a.Record.Wishes.TTL == 0 && c.inner == nil: // the record keeps its first Date while the origin repeats it
 		c.line("Date", time.Now().Add(-a.Age).UTC().Format(http.TimeFormat))
