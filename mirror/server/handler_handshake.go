@@ -1,9 +1,14 @@
 package server
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"slices"
+	"sync/atomic"
+	"time"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/mirror"
 )
@@ -41,4 +46,72 @@ func (ch *chain) takeHandshake(k *call, made *web.Result) bool {
 	v := &verdict{edits: inputs[at].order.edits}
 	ch.admitBy(v, slices.Delete(inputs, at, at+1), handledBecause("handler"))
 	return true
+}
+
+// A WebSocket must not outlast its verdict. But `until` often only says when to ask again, so the guard gets the handshake
+// once more. A verdict that is not kept may have used up a ticket, so it holds until its end, and for good if it has none.
+
+const (
+	// longestAdmission bounds how late a WebSocket ends after an input of a kept verdict has changed.
+	longestAdmission = time.Minute
+	// shortestAdmission keeps a guard with very short verdicts from running all the time.
+	shortestAdmission = time.Second
+)
+
+// awaitEnd returns when the guard no longer admits a handshake, or ctx has ended.
+func (a admission) awaitEnd(ctx context.Context) {
+	until := a.until
+	for !until.IsZero() {
+		wait := max(time.Until(until), shortestAdmission)
+		if a.kept {
+			wait = min(wait, longestAdmission)
+		}
+		if retry.Sleep(ctx, wait) != nil {
+			return
+		}
+		next, err := a.asked.askAgain(ctx)
+		switch {
+		case errors.Is(err, web.ErrBusy), errors.Is(err, web.ErrOver): // many verdicts may end at once, as at a deploy
+			until = time.Now()
+		case err != nil:
+			return
+		default:
+			until = next
+		}
+	}
+	<-ctx.Done()
+}
+
+var errNotAdmitted = errors.New("the guard does not admit the request")
+
+// askAgain runs the present version of a guard for a detached request, and returns the end of its verdict.
+func (a *asker) askAgain(ctx context.Context) (until time.Time, err error) {
+	again := *a
+	again.setup = a.server.setup.Load()
+	again.fetches = new(atomic.Int32)
+	again.handler = web.Find(again.setup.handlers(), a.handler.Name)
+	if again.handler == nil { // it may come back, or the node may have lost a guard that it needs
+		if slices.Contains(again.setup.needs, a.handler.Name) {
+			return time.Time{}, errNotAdmitted
+		}
+		return time.Now().Add(longestAdmission), nil
+	}
+	k := newCall(ctx, &again)
+	defer k.close()
+	made, err := again.handler.Handle(k.ctx, k)
+	if err != nil {
+		return time.Time{}, err
+	}
+	if made.Done != nil {
+		k.goesOn.Store(made)
+	}
+	trace := k.end()
+	if made.Verdict == nil || lacksInput(trace, made.Done != nil) || !k.mayAdmitBy(inputsOf(trace)) {
+		return time.Time{}, errNotAdmitted
+	}
+	v := verdict{until: made.Verdict.Until.Round(0)}
+	if v.endedAt(time.Now()) {
+		return time.Time{}, errNotAdmitted
+	}
+	return v.until, nil
 }

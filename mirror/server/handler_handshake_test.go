@@ -3,10 +3,12 @@ package server_test
 import (
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/web"
+	"github.com/edgecache/edgecache/internal/testkit"
 )
 
 func TestAHandshakeGoesOnOnlyIfEachGuardAdmitsIt(t *testing.T) {
@@ -55,4 +57,39 @@ func TestNoWebSocketGetsPastAHandlerThatFetchesIt(t *testing.T) {
 		t.Error("the origin was asked")
 	}
 	n.expect(200, "GET /x")
+}
+
+func TestAWebSocketLastsOnlyWhileItsGuardAdmitsIt(t *testing.T) {
+	t.Parallel()
+	var revoked atomic.Bool
+	var runs, tickets atomic.Int32
+	guard := &script{run: func(g guest) *web.Response {
+		switch {
+		case g.header("X-Ticket") != "" && tickets.Add(1) == 1:
+			return admit(0)
+		case g.header("X-User") != "ann" || revoked.Load():
+			return refusal()
+		}
+		runs.Add(1)
+		return admit(time.Second)
+	}}
+	n := start(t, switching("websocket", make(chan struct{}, 100)), guard.on("api"))
+	open := func(header string) (c *client) {
+		testkit.Until(t, "the handshake", func() bool { // on a busy machine, a verdict may end before it counts
+			c = n.dial().send(head("GET /a", slices.Concat(handshake, []string{header})...))
+			return c.begin("GET").StatusCode == http.StatusSwitchingProtocols
+		})
+		c.hears("hello\n")
+		return c
+	}
+	byTicket, byLogin := open("X-Ticket: 1"), open("X-User: ann")
+	first := runs.Load()
+	testkit.Until(t, "a new verdict", func() bool { return runs.Load() > first })
+	byLogin.send("ping\n").hears("ping\n")
+
+	revoked.Store(true)
+	if !byLogin.ended() {
+		t.Error("the WebSocket outlasts the verdict")
+	}
+	byTicket.send("ping\n").hears("ping\n")
 }

@@ -19,6 +19,7 @@ type verdict struct {
 	until   time.Time // zero: it holds only for the request that has got it
 	allURLs bool      // the guard has not seen the path or the query
 	vary    string    // the lines that name what the guard has read
+	kept    bool      // it answers further requests too, so the guard has used up nothing
 }
 
 func (v *verdict) size() int { return stepSize + v.edits.size() + len(v.vary) }
@@ -31,6 +32,7 @@ type admission struct {
 	*verdict
 	guard   running
 	handled string // for Cache-Status
+	asked   *asker // the request as the guard has got it; nil unless it is a handshake whose verdict has an end
 }
 
 // takeVerdict admits the request as a guard has said, and keeps the verdict if it may.
@@ -63,6 +65,7 @@ func (ch *chain) takeVerdict(k *call, made *web.Result) error {
 	why := whyNotKept(k, made, &r.terms, trace, sawBody)
 	ch.tellNotKept(k, why)
 	if why == "" {
+		v.kept = true
 		ch.keep(k.asker, trace, r)
 	}
 	ch.admitBy(v, inputs, handledBecause(why))
@@ -88,7 +91,11 @@ func (k *call) takeUploadBack() (seen bool, err error) {
 
 // admitBy ends the turn of the present handler without an answer.
 func (ch *chain) admitBy(v *verdict, inputs []*input, handled string) {
-	ch.admissions = append(ch.admissions, admission{v, running{ch.setup.Name, ch.handler.Name}, handled})
+	admitted := admission{verdict: v, guard: running{ch.setup.Name, ch.handler.Name}, handled: handled}
+	if a := &ch.room.asker; a.handshake && !v.until.IsZero() {
+		admitted.asked = a.detached()
+	}
+	ch.admissions = append(ch.admissions, admitted)
 	ch.guardFetches, ch.handler = appendFetches(ch.guardFetches, inputs), nil
 }
 
