@@ -42,7 +42,7 @@ func (o *Options) newIndex(target string) *index {
 func (o *Options) RelinkIndex(body io.Reader, packed bool, target string, v View) io.Reader {
 	x := o.newIndex(target)
 	v.Told = strings.Clone(v.Told)
-	spelled, _ := spellings(x.links, v.Base)
+	replaceBase := replacing(x.links, v.Base)
 	hidesSignatures := strings.HasPrefix(v.Base, "http://") && strings.HasSuffix(x.url.Path, "/index.json")
 	find := func(text []byte, at, end int) (int, int, string) {
 		for ; at < end; at++ {
@@ -52,7 +52,8 @@ func (o *Options) RelinkIndex(body io.Reader, packed bool, target string, v View
 			if !beginsReference[text[at]] {
 				continue
 			}
-			link, _, isSpelled := CutLink(text[at:], spelled)
+			length, base := replaceBase(text, at)
+			isSpelled := length > 0
 			// Most links begin with a base URL, and need not be parsed.
 			if ref, ok := referenceAt(text, at); ok && (!isSpelled || ref.place == inBase || bytes.Contains(ref.raw, []byte("/.."))) {
 				if with := x.relink(ref, v); with != "" {
@@ -60,7 +61,7 @@ func (o *Options) RelinkIndex(body io.Reader, packed bool, target string, v View
 				}
 			}
 			if isSpelled {
-				return at, len(link.URL), link.Path
+				return at, length, escapedLike(text[at:at+length], base)
 			}
 		}
 		return end, 0, ""

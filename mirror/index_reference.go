@@ -26,7 +26,7 @@ const (
 var (
 	placeOfField = map[string]place{"url": inField, "tarball": inField, "@id": inField, "packageContent": inField, "api": inField, "dl": inDownloads}
 	// beginsReference has the first bytes of the references that may lead out of their page's folder.
-	beginsReference = [256]bool{'h': true, '/': true, '.': true, '\\': true}
+	beginsReference = [256]bool{'h': true, 'H': true, '/': true, '.': true, '\\': true}
 )
 
 // A reference is a link as an index writes it.

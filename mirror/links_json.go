@@ -1,17 +1,17 @@
 package mirror
 
 import (
-	"bytes"
 	"hash/maphash"
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 )
 
 // JSONLinks replaces the links in JSON on its way to a client, and restores them in a write. It is safe for concurrent use.
 //
-// Several URLs may reach a client as one: those of equal servers, and the mirror's own if the origin has stored that.
+// Several URLs may reach a client as one: those of equal servers, their spellings, and the mirror's own if the origin has stored that.
 // So JSONLinks remembers where a document had another base URL than the usual one, for the next write to its path.
 type JSONLinks struct {
 	links []Link
@@ -20,11 +20,15 @@ type JSONLinks struct {
 	seed maphash.Seed
 	// unusual has the hash of a link's place, whose low bits say what the origin had there. A new one may displace another.
 	unusual [1 << 12]atomic.Uint64
+
+	mu        sync.Mutex // protects spellings
+	spellings []string   // of links, as the origin has written them with another port or case; it only grows
 }
 
 const (
-	asWritten  = -1 // in place of an index of links: the origin has the mirror's URL too
-	choiceBits = 1<<16 - 1
+	asWritten    = -1 // in place of an index of links: the origin has the mirror's URL too
+	choiceBits   = 1<<16 - 1
+	maxSpellings = 32
 )
 
 // NewJSONLinks returns one for [Options.Links].
@@ -45,8 +49,9 @@ func (j *JSONLinks) Replace(body io.Reader, packed bool, target, base string, wi
 	path := pathOfTarget(target)
 	return newJSONReplacer(body, packed, eachBase(func(text []byte, at int) (int, string) {
 		for i, l := range j.links {
-			if length := baseLength(text[at:], l.URL); length > 0 && (withHosts || l.Path == "") {
-				j.note(j.placeOf(path, text, at, length, l.Path), i, l.Path != "" || i == j.usual)
+			if length, ok := matchBase(text[at:], l.URL, nextInString); ok && (withHosts || l.Path == "") {
+				choice := j.choiceOf(i, text[at:at+length])
+				j.note(j.placeOf(path, text, at, length, l.Path), choice, choice == i && (l.Path != "" || i == j.usual))
 				return length, base + l.Path
 			}
 		}
@@ -86,22 +91,54 @@ func (j *JSONLinks) restorer(target, base string) finder {
 		if noted := j.slot(place).Load(); noted&^choiceBits == place {
 			choice = int(noted&choiceBits) + asWritten
 		}
-		if choice == asWritten || choice >= len(j.links) {
+		if choice == asWritten {
 			return 0, ""
 		}
-		return length, j.links[choice].URL
+		return length, j.urlOf(choice)
 	})
+}
+
+// choiceOf returns the index of a link, or a further number if the origin has spelled that link in its own way.
+func (j *JSONLinks) choiceOf(link int, written []byte) int {
+	if string(written) == j.links[link].URL {
+		return link
+	}
+	url, _ := urlInString(written)
+	if string(url) == j.links[link].URL {
+		return link
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if at := slices.IndexFunc(j.spellings, func(known string) bool { return known == string(url) }); at >= 0 {
+		return len(j.links) + at
+	}
+	if len(j.spellings) == maxSpellings {
+		return link
+	}
+	j.spellings = append(j.spellings, string(url))
+	return len(j.links) + len(j.spellings) - 1
+}
+
+// urlOf returns the base URL for a result of [JSONLinks.choiceOf].
+func (j *JSONLinks) urlOf(choice int) string {
+	if choice < len(j.links) {
+		return j.links[choice].URL
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.spellings[choice-len(j.links)]
 }
 
 // cutMirror returns the length of the mirror's URL at the start of a text, or 0. That includes the path of a second host,
 // which is below. usual is the link that it stands for.
 func (j *JSONLinks) cutMirror(text []byte, base string) (length int, below string, usual int) {
-	if length, usual = baseLength(text, base), j.usual; length == 0 {
-		return 0, "", usual
+	root, ok := matchBase(text, base, nextInString)
+	if !ok {
+		return 0, "", asWritten
 	}
-	root := length
+	length, usual = root, j.usual
 	for i, l := range j.links {
-		if more := baseLength(text[root:], l.Path); more > 0 && len(l.Path) > len(below) {
+		if more, ok := matchBase(text[root:], l.Path, nextInString); ok && len(l.Path) > len(below) {
 			length, below, usual = root+more, l.Path, i
 		}
 	}
@@ -130,24 +167,6 @@ func (j *JSONLinks) note(place uint64, choice int, isUsual bool) {
 		slot.Store(place | uint64(choice-asWritten))
 	} else if noted := slot.Load(); noted&^choiceBits == place {
 		slot.CompareAndSwap(noted, 0)
-	}
-}
-
-// eachBase returns a finder that asks replace wherever a base URL may begin. A replacement escapes its slashes as the body does.
-func eachBase(replace func(text []byte, at int) (length int, with string)) finder {
-	return func(text []byte, at, end int) (int, int, string) {
-		for ; at < end; at++ {
-			if text[at] != 'h' && text[at] != '\\' {
-				continue
-			}
-			if length, with := replace(text, at); length > 0 {
-				if bytes.Contains(text[at:at+length], []byte(`\/`)) {
-					with = strings.ReplaceAll(with, "/", `\/`)
-				}
-				return at, length, with
-			}
-		}
-		return end, 0, ""
 	}
 }
 

@@ -39,30 +39,7 @@ type replacer struct {
 // ReplaceLinks returns a body in which each URL below one of links begins with base instead. It
 // holds a fixed amount of memory. If the body is packed with gzip, so is the result.
 func ReplaceLinks(body io.Reader, packed bool, links []Link, base string) io.Reader {
-	spelled, longest := spellings(links, base)
-	return newReplacer(body, packed, longest, func(text []byte, at, end int) (int, int, string) {
-		for ; ; at++ {
-			ahead := bytes.Index(text[at:], []byte("http"))
-			if at += ahead; ahead < 0 || at >= end {
-				return end, 0, ""
-			}
-			if link, _, ok := CutLink(text[at:], spelled); ok {
-				return at, len(link.URL), link.Path
-			}
-		}
-	})
-}
-
-// spellings returns links as bodies may write them, each with its whole replacement as Path.
-func spellings(links []Link, base string) (spelled []Link, longest int) {
-	for _, l := range links {
-		for _, slash := range []string{"/", `\/`} { // JSON may escape it
-			old := strings.ReplaceAll(l.URL, "/", slash)
-			spelled = append(spelled, Link{old, strings.ReplaceAll(base+l.Path, "/", slash)})
-			longest = max(longest, len(old))
-		}
-	}
-	return spelled, longest
+	return newReplacer(body, packed, longestReference, eachBase(replacing(links, base)))
 }
 
 func newReplacer(body io.Reader, packed bool, longest int, find finder) *replacer {
@@ -147,23 +124,6 @@ func unfinishedLink(text []byte, from int) int {
 }
 
 func (r *replacer) write(b []byte) { _, _ = r.to.Write(b) } // writing to memory does not fail
-
-// afterBase has the bytes that may follow a base URL.
-const afterBase = "/\\?#\"'<> \t\r\n"
-
-// CutLink returns the first of links with which a text begins, and what follows it. A longer host or
-// segment is another one. It decides for bodies and headers alike.
-func CutLink[T string | []byte](text T, links []Link) (found Link, rest T, ok bool) {
-	for _, l := range links {
-		if len(text) < len(l.URL) || string(text[:len(l.URL)]) != l.URL {
-			continue
-		}
-		if rest = text[len(l.URL):]; len(rest) == 0 || strings.IndexByte(afterBase, rest[0]) >= 0 {
-			return l, rest, true
-		}
-	}
-	return Link{}, text, false
-}
 
 // IsPath reports whether a reference begins at the root of the present host. Browsers read a host
 // after two slashes, take a backslash for a slash, and skip tabs.

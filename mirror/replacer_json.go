@@ -127,22 +127,3 @@ func nextInString(text []byte) (b byte, size int) {
 	}
 	return text[1], len(`\n`)
 }
-
-// baseLength returns how many bytes at the start of a text spell a base URL, with any escapes, or 0. It is [CutLink] for JSON.
-func baseLength(text []byte, base string) (length int) {
-	for i := range len(base) {
-		if length == len(text) {
-			return 0
-		}
-		b, size := nextInString(text[length:])
-		if length += size; b != base[i] {
-			return 0
-		}
-	}
-	if length < len(text) {
-		if b, _ := nextInString(text[length:]); strings.IndexByte(afterBase, b) < 0 {
-			return 0
-		}
-	}
-	return length
-}

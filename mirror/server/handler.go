@@ -11,6 +11,7 @@ import (
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/model/web"
+	"github.com/edgecache/edgecache/mirror"
 )
 
 // A handler answers a request in front of the cache:
@@ -241,7 +242,10 @@ func (a *asker) running() running { return running{a.server.name, a.handler.Name
 
 // localLocation turns a link to the URL that the handler has seen into a path, so that it gets the client's prefix.
 func (a *asker) localLocation(h http.Header) {
-	if path, ok := strings.CutPrefix(h.Get("Location"), a.scheme+a.shownHost()); ok && a.prefix != "" && strings.HasPrefix(path, "/") {
+	if a.prefix == "" {
+		return
+	}
+	if _, path, ok := mirror.CutLink(h.Get("Location"), []mirror.Link{{URL: a.scheme + a.shownHost()}}); ok && strings.HasPrefix(path, "/") {
 		h.Set("Location", path)
 	}
 }

@@ -98,3 +98,25 @@ func TestAFileKeepsItsRangesAndConditionsUnderARuleThatReplacesLinks(t *testing.
 	n.expect(304, "GET /a.txt?max-age=60", `If-None-Match: "1"`)
 	n.expect(200, "GET /a.json?max-age=60", `If-None-Match: "1"`)
 }
+
+func TestAnOriginMaySpellItsURLWithTheUsualPortAndInCapitals(t *testing.T) {
+	const written = "HTTP://API.example:80"
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			w.Header().Set("Location", written+"/a")
+			w.WriteHeader(http.StatusCreated)
+			return
+		}
+		answers(`["`+written+`/b"]`, forAnHour, asJSON, "Link: <"+written+"/b>; rel=next")(w, r)
+	}, func(c *config) {
+		c.mirror.Headers, c.mirror.Rules = map[string]string{"Host": "api.example"}, []mirror.Rule{{Path: "*", ReplaceLinks: true}}
+	})
+	for range 2 {
+		if r := n.expect(200, "GET /a"); r.body != `["http://localhost/b"]` || r.Header.Get("Link") != "<http://localhost/b>; rel=next" {
+			t.Error(r)
+		}
+	}
+	if r := n.expect(201, "POST /new"); r.Header.Get("Location") != "http://localhost/a" {
+		t.Error(r)
+	}
+}

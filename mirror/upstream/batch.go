@@ -24,9 +24,8 @@ func (s *Source) withoutLogin(sent mirror.Fields, target string, reply *outbound
 	}
 	resp := reply.Response()
 	text, whole := peek(resp, mostBatch)
-	leadsHere := s.options.ReplacesLinks(target) && slices.ContainsFunc(s.options.Links(), func(l mirror.Link) bool {
-		return l.Path == "" && bytes.Contains(text, []byte(l.URL+"/"))
-	})
+	ofOrigin := slices.DeleteFunc(s.options.Links(), func(l mirror.Link) bool { return l.Path != "" })
+	leadsHere := s.options.ReplacesLinks(target) && mirror.HasLink(text, ofOrigin)
 	switch {
 	case whole && !bytes.Contains(text, login):
 	case whole && (s.ownCredential || leadsHere):

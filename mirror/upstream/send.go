@@ -194,6 +194,9 @@ func (s *Source) rebase(reply *outbound.Reply, req *request) {
 	scheme, path := s.base.Scheme+"://", s.base.EscapedPath()
 	links := []mirror.Link{{URL: scheme + s.base.Host + path}, {URL: path}}
 	toTLS := s.options.Website && s.base.Scheme == "https" && req.fields.Get("X-Forwarded-Proto") == "http" // a path would make a loop
+	if toTLS && mirror.SameHost(s.base.Host, req.host) {
+		links = links[1:]
+	}
 	if s.options.PreserveHost && req.host != "" && !toTLS {
 		links = append(links, mirror.Link{URL: scheme + req.host + path}, mirror.Link{URL: scheme + withPortOf(s.base, req.host) + path})
 	}
