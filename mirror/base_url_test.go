@@ -33,7 +33,7 @@ func TestLinksAreComparedAsURLs(t *testing.T) {
 				expectWhereverCut(t, stored, shown, func(r io.Reader) io.Reader { return mirror.ReplaceLinks(r, false, o.Links(), "http://m") })
 				expectWhereverCut(t, stored, shown, func(r io.Reader) io.Reader { return o.RelinkIndex(r, false, "/", mirror.View{Base: "http://m"}) })
 				expectWhereverCut(t, stored, shown, func(r io.Reader) io.Reader { return j.Replace(r, false, "/a", "http://m", true) })
-				expectWhereverCut(t, shown, stored, func(r io.Reader) io.Reader { return j.Restore(r, false, "/a", "http://m") })
+				expectWhereverCut(t, shown, stored, func(r io.Reader) io.Reader { return j.Restore(r, false, jsonWrite("/a", "http://m")) })
 			}
 		}
 	}
@@ -42,6 +42,6 @@ func TestLinksAreComparedAsURLs(t *testing.T) {
 func TestAWriteMaySpellTheMirrorInAnyWay(t *testing.T) {
 	for _, base := range []string{"http://m", "http://M:80"} {
 		expectWhereverCut(t, `["HTTP://M/a", "http://m:80/b", "http://m:81/c"]`, `["https://o.example/v1/a", "https://o.example/v1/b", "http://m:81/c"]`,
-			func(r io.Reader) io.Reader { return jsonLinks().Restore(r, false, "/a", base) })
+			func(r io.Reader) io.Reader { return jsonLinks().Restore(r, false, jsonWrite("/a", base)) })
 	}
 }

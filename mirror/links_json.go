@@ -9,13 +9,14 @@ import (
 	"sync/atomic"
 )
 
-// JSONLinks replaces the links in JSON on its way to a client, and restores them in a write. It is safe for concurrent use.
+// JSONLinks replaces the links in JSON on its way to a client, and restores them in a write of any [Syntax]. It is safe for concurrent use.
 //
 // Several URLs may reach a client as one: those of equal servers, their spellings, and the mirror's own if the origin has stored that.
 // So JSONLinks remembers where a document had another base URL than the usual one, for the next write to its path.
 type JSONLinks struct {
-	links []Link
-	usual int // which of links the origin writes for itself, or [asWritten]
+	links   []Link
+	ownPath string // by which a request may name this mirror
+	usual   int    // which of links the origin writes for itself, or [asWritten]
 
 	seed maphash.Seed
 	// unusual has the hash of a link's place, whose low bits say what the origin had there. A new one may displace another.
@@ -31,9 +32,12 @@ const (
 	maxSpellings = 32
 )
 
+// mirrorsPath is followed by the name of one of the mirrors on a port.
+const mirrorsPath = "/_mirrors"
+
 // NewJSONLinks returns one for [Options.Links].
 func (o *Options) NewJSONLinks() *JSONLinks {
-	j := &JSONLinks{links: o.Links(), seed: maphash.MakeSeed()}
+	j := &JSONLinks{links: o.Links(), ownPath: mirrorsPath + "/" + o.Name, seed: maphash.MakeSeed()}
 	host, isConfigured := o.configured("Host")
 	j.usual = slices.IndexFunc(j.links, func(l Link) bool {
 		return l.Path == "" && (!isConfigured || strings.Contains(l.URL+"/", "://"+host+"/"))
@@ -55,21 +59,28 @@ func (j *JSONLinks) Replace(body io.Reader, packed bool, target, base string, wi
 				return length, base + l.Path
 			}
 		}
-		if length, below, usual := j.cutMirror(text[at:], base); length > 0 {
+		if length, below, usual := j.cutMirror(text[at:], base, nextInString); length > 0 {
 			j.note(j.placeOf(path, text, at, length, below), asWritten, usual == asWritten)
 		}
 		return 0, ""
 	}))
 }
 
-// Restore undoes [JSONLinks.Replace] in the body of a write. It holds a fixed amount of memory.
-func (j *JSONLinks) Restore(body io.Reader, packed bool, target, base string) io.Reader {
-	return newJSONReplacer(body, packed, j.restorer(target, base))
+// A Write is a request whose body may have links to the mirror.
+type Write struct {
+	Target string
+	Base   string // the mirror's URL as the client knows it
+	Syntax Syntax
+}
+
+// Restore undoes [JSONLinks.Replace] and [ReplaceLinks] in the body of a write. It holds a fixed amount of memory.
+func (j *JSONLinks) Restore(body io.Reader, packed bool, w Write) io.Reader {
+	return j.restorer(body, packed, w)
 }
 
 // NeedsRestoring reads an unpacked body until it is known whether [JSONLinks.Restore] would change it.
-func (j *JSONLinks) NeedsRestoring(body io.Reader, target, base string) (bool, error) {
-	r := newJSONReplacer(body, false, j.restorer(target, base))
+func (j *JSONLinks) NeedsRestoring(body io.Reader, w Write) (bool, error) {
+	r := j.restorer(body, false, w)
 	for r.err == nil && !r.changed {
 		r.advance()
 		r.out.Reset()
@@ -80,10 +91,33 @@ func (j *JSONLinks) NeedsRestoring(body io.Reader, target, base string) (bool, e
 	return false, r.err
 }
 
-func (j *JSONLinks) restorer(target, base string) finder {
-	path := pathOfTarget(target)
-	return eachBase(func(text []byte, at int) (int, string) {
-		length, below, choice := j.cutMirror(text[at:], base)
+func (j *JSONLinks) restorer(body io.Reader, packed bool, w Write) *replacer {
+	switch w.Syntax {
+	case SyntaxForm:
+		r := newReplacer(body, packed, longestReference, eachBase(inForm(j.restoreUsual(w.Base, nextInForm))))
+		r.unfinished = unfinishedField
+		return r
+	case SyntaxText:
+		return newReplacer(body, packed, longestReference, eachBase(j.restoreUsual(w.Base, nextInText)))
+	}
+	return newJSONReplacer(body, packed, eachBase(j.restoreNoted(w)))
+}
+
+// restoreUsual is for the bodies in which a link has no place that a read could have noted.
+func (j *JSONLinks) restoreUsual(base string, next decoder) replacement {
+	return func(text []byte, at int) (int, string) {
+		length, _, usual := j.cutMirror(text[at:], base, next)
+		if usual == asWritten {
+			return 0, ""
+		}
+		return length, j.urlOf(usual)
+	}
+}
+
+func (j *JSONLinks) restoreNoted(w Write) replacement {
+	path := pathOfTarget(w.Target)
+	return func(text []byte, at int) (int, string) {
+		length, below, choice := j.cutMirror(text[at:], w.Base, nextInString)
 		if length == 0 {
 			return 0, ""
 		}
@@ -95,7 +129,7 @@ func (j *JSONLinks) restorer(target, base string) finder {
 			return 0, ""
 		}
 		return length, j.urlOf(choice)
-	})
+	}
 }
 
 // choiceOf returns the index of a link, or a further number if the origin has spelled that link in its own way.
@@ -131,14 +165,19 @@ func (j *JSONLinks) urlOf(choice int) string {
 
 // cutMirror returns the length of the mirror's URL at the start of a text, or 0. That includes the path of a second host,
 // which is below. usual is the link that it stands for.
-func (j *JSONLinks) cutMirror(text []byte, base string) (length int, below string, usual int) {
-	root, ok := matchBase(text, base, nextInString)
+func (j *JSONLinks) cutMirror(text []byte, base string, next decoder) (length int, below string, usual int) {
+	root, ok := matchBase(text, base, next)
 	if !ok {
+		return 0, "", asWritten
+	}
+	if more, isOwn := matchBase(text[root:], j.ownPath, next); isOwn {
+		root += more
+	} else if _, isOther := matchBase(text[root:], mirrorsPath, next); isOther { // no URL of the origin stands for it
 		return 0, "", asWritten
 	}
 	length, usual = root, j.usual
 	for i, l := range j.links {
-		if more, ok := matchBase(text[root:], l.Path, nextInString); ok && len(l.Path) > len(below) {
+		if more, ok := matchBase(text[root:], l.Path, next); ok && len(l.Path) > len(below) {
 			length, below, usual = root+more, l.Path, i
 		}
 	}

@@ -13,6 +13,10 @@ func jsonLinks() *mirror.JSONLinks {
 	return (&mirror.Options{Address: "https://o.example/v1", Hosts: []string{"http://f.example"}}).NewJSONLinks()
 }
 
+func jsonWrite(target, base string) mirror.Write {
+	return mirror.Write{Target: target, Base: base, Syntax: mirror.SyntaxJSON}
+}
+
 // expectWhereverCut reads a text byte by byte, also when the replacer holds back nothing of it.
 func expectWhereverCut(t *testing.T, text, want string, change func(io.Reader) io.Reader) {
 	t.Helper()
@@ -36,10 +40,10 @@ func TestInJSONOnlyAStringThatIsAURLIsALink(t *testing.T) {
 		mirrors: mirrors,
 	} {
 		expectWhereverCut(t, stored, shown, func(r io.Reader) io.Reader { return j.Replace(r, false, "/a", "http://m", true) })
-		expectWhereverCut(t, shown, stored, func(r io.Reader) io.Reader { return j.Restore(r, false, "/b", "http://m") })
+		expectWhereverCut(t, shown, stored, func(r io.Reader) io.Reader { return j.Restore(r, false, jsonWrite("/b", "http://m")) })
 	}
 	expectWhereverCut(t, `["\u0068ttp\u003a\u002F\u002fm\u002fa", "git\u002Bhttp://m"]`, `["https://o.example/v1\u002fa", "git\u002Bhttps://o.example/v1"]`,
-		func(r io.Reader) io.Reader { return j.Restore(r, false, "/a", "http://m") })
+		func(r io.Reader) io.Reader { return j.Restore(r, false, jsonWrite("/a", "http://m")) })
 }
 
 func TestALinkGetsBackWhatItsDocumentHadLast(t *testing.T) {
@@ -47,8 +51,8 @@ func TestALinkGetsBackWhatItsDocumentHadLast(t *testing.T) {
 	const toMirror, toOrigin = `{"url": "http://m/a"}`, `{"url": "https://o.example/v1/a"}`
 	for _, stored := range []string{toMirror, toOrigin} {
 		expectWhereverCut(t, stored, toMirror, func(r io.Reader) io.Reader { return j.Replace(r, false, "/doc?a=1", "http://m", true) })
-		expectWhereverCut(t, toMirror, stored, func(r io.Reader) io.Reader { return j.Restore(r, false, "/doc", "http://m") })
-		expectWhereverCut(t, toMirror, toOrigin, func(r io.Reader) io.Reader { return j.Restore(r, false, "/other", "http://m") })
+		expectWhereverCut(t, toMirror, stored, func(r io.Reader) io.Reader { return j.Restore(r, false, jsonWrite("/doc", "http://m")) })
+		expectWhereverCut(t, toMirror, toOrigin, func(r io.Reader) io.Reader { return j.Restore(r, false, jsonWrite("/other", "http://m")) })
 	}
 }
 
@@ -58,7 +62,7 @@ func TestALineOfJSONIsNotHeldBack(t *testing.T) {
 		return 0, io.EOF
 	}))
 	piece := make([]byte, 100)
-	if n, _ := jsonLinks().Restore(lines, false, "/a", "http://m").Read(piece); string(piece[:n]) != `"https://o.example/v1/a"`+"\n" {
+	if n, _ := jsonLinks().Restore(lines, false, jsonWrite("/a", "http://m")).Read(piece); string(piece[:n]) != `"https://o.example/v1/a"`+"\n" {
 		t.Errorf("%q", piece[:n])
 	}
 }

@@ -260,8 +260,7 @@ func (l *relinking) relinkIndexHead() (packed, json bool) {
 func (s *setup) isIndex(target string, h http.Header) bool {
 	file, _, _ := strings.Cut(target, "?")
 	mediaType, _, _ := strings.Cut(strings.ToLower(h.Get("Content-Type")), ";")
-	format := formatOf(target, mediaType)
-	text := format == "json" || format != "" && (!s.Rule(target).OnlyJSON || s.ContentOf(target) == mirror.ContentIndex)
+	text := s.relinksFormat(target, formatOf(target, mediaType))
 	readable := h["Content-Encoding"] == nil || mirror.IsGzip(h)
 	archive := path.Ext(file) == ".gz" || path.Ext(file) == ".tgz"
 	directives := strings.ToLower(strings.Join(h["Cache-Control"], ","))
@@ -272,6 +271,11 @@ func (s *setup) isIndex(target string, h http.Header) bool {
 	namesBytes := hasDigest.MatchString(file) && !private
 	signed := h["Signature"] != nil || h["Docker-Content-Digest"] != nil
 	return text && readable && !archive && !forbidden && !signed && !isManifest(mediaType) && !namesBytes
+}
+
+// relinksFormat reports whether links are replaced in a result of [formatOf], at a target that has such a rule.
+func (s *setup) relinksFormat(target, format string) bool {
+	return format == "json" || format != "" && (!s.Rule(target).OnlyJSON || s.ContentOf(target) == mirror.ContentIndex)
 }
 
 var linkedFormats = []string{"json", "html", "yaml", "yml"}

@@ -1,7 +1,7 @@
 package server
 
 import (
-	"compress/gzip"
+	"bytes"
 	"compress/zlib"
 	"context"
 	"errors"
@@ -10,12 +10,14 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
+	"github.com/edgecache/edgecache/internal/base/gunzip"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/mirror"
 )
 
-// A restoring gives the origin its own URLs in the JSON of a write. A client that reads a document, changes it and writes
+// A restoring gives the origin its own URLs in the body of a write. A client that reads a document, changes it and writes
 // it back would otherwise leave those of the mirror there. A write whose links cannot be restored is refused.
 type restoring struct {
 	*relinking
@@ -28,7 +30,7 @@ var fixesBytes = regexp.MustCompile(`(?i)digest|md5|sha\d|checksum|signature|^co
 // restore changes the body of a write for the origin. The caller must call close, also after an error.
 func (r *restoring) restore(ctx context.Context, write *mirror.Passed) error {
 	kind := r.request.get("Content-Type")
-	if r.base == "" || write.Length == 0 || !holdsJSON(write.Target, kind) || isManifest(kind) {
+	if r.base == "" || write.Length == 0 || isManifest(kind) {
 		return nil
 	}
 	codings := slices.Collect(headers.Members(strings.ToLower(strings.Join(write.Fields.Values("Content-Encoding"), ","))))
@@ -37,18 +39,42 @@ func (r *restoring) restore(ctx context.Context, write *mirror.Passed) error {
 	if at := slices.IndexFunc(write.Fields, func(f mirror.Field) bool { return fixesBytes.MatchString(f.Name) }); at >= 0 {
 		obstacle = write.Fields[at].Name
 	}
+	links := mirror.Write{Target: write.Target, Base: r.base, Syntax: r.declaredSyntax(kind)}
+	saysForm := isType(kind, "application/x-www-form-urlencoded")
+	isFile := (obstacle != "" || hasDigest.MatchString(write.Target)) && !saysForm
+	isReadable := coding == "" || packed || coding == "deflate"
 	switch {
+	case links.Syntax == mirror.SyntaxNone && (isFile || !isReadable):
+		return nil
+	case !isReadable:
+		return refuse(http.StatusUnsupportedMediaType, "the mirror restores the origin's links, and cannot unpack this body; send it plain or with gzip")
 	case coding == "deflate":
 		obstacle = "Content-Encoding: deflate"
-	case coding != "" && !packed:
-		return refuse(http.StatusUnsupportedMediaType, "the mirror restores the origin's links in JSON, and cannot unpack this body; send it plain or with gzip")
 	}
-	restored := func(body io.Reader) io.Reader { return r.setup.jsonLinks.Restore(body, packed, write.Target, r.base) }
+	jsonLinks := r.setup.jsonLinks // the body may be read after its request has ended
+	restored := func(body io.Reader) io.Reader { return jsonLinks.Restore(body, packed, links) }
+	learnSyntax := func(body io.Reader) (whole io.Reader) {
+		if links.Syntax == mirror.SyntaxNone {
+			links.Syntax, body = sniff(body, coding, saysForm)
+		}
+		return body
+	}
 	// A body in chunks may be a stream, whose lines the origin answers as they come. A PUT counts only as a
 	// whole, and the origin may store its very bytes, which packing them again would change.
 	mayBeStream := write.Length < 0 && (!packed || write.Method != http.MethodPut)
 	if mayBeStream && obstacle == "" {
-		write.Body = restoredStream{restored(write.Body), r.upload}
+		sent, upload := write.Body, r.upload
+		write.Body = lazyReader(sync.OnceValue(func() io.Reader {
+			body := learnSyntax(sent)
+			if links.Syntax == mirror.SyntaxNone {
+				return body
+			}
+			return restoredStream{restored(body), upload}
+		}))
+		return nil
+	}
+	write.Body = learnSyntax(write.Body)
+	if links.Syntax == mirror.SyntaxNone {
 		return nil
 	}
 
@@ -59,16 +85,16 @@ func (r *restoring) restore(ctx context.Context, write *mirror.Passed) error {
 		return err
 	}
 	if sent.overflow == nil {
-		if needed, err := r.isNeeded(ctx, sent, coding); err != nil || !needed {
+		if needed, err := r.isNeeded(ctx, sent, coding, links); err != nil || !needed {
 			write.Body, write.Length = sent.open()
 			return err
 		}
 	}
 	switch body, _ := sent.open(); {
 	case obstacle != "" && sent.overflow != nil:
-		return refuse(http.StatusRequestEntityTooLarge, "the mirror has no room to search this JSON for its own links, which %s would forbid it to restore", obstacle)
+		return refuse(http.StatusRequestEntityTooLarge, "the mirror has no room to search this body for its own links, which %s would forbid it to restore", obstacle)
 	case obstacle != "":
-		return refuse(http.StatusUnprocessableEntity, "the JSON has links to the mirror, which %s forbids it to restore; leave that header out, or write the origin's URLs", obstacle)
+		return refuse(http.StatusUnprocessableEntity, "the body has links to the mirror, which %s forbids it to restore; leave that header out, or write the origin's URLs", obstacle)
 	case sent.overflow != nil:
 		write.Body, write.Length = restored(body), -1
 	default:
@@ -81,6 +107,51 @@ func (r *restoring) restore(ctx context.Context, write *mirror.Passed) error {
 	return nil
 }
 
+// declaredSyntax returns the syntax that the type or the path of a write names. HTML and YAML
+// count only where a read would replace their links.
+func (r *restoring) declaredSyntax(contentType string) mirror.Syntax {
+	switch format := formatOf(r.request.target, contentType); {
+	case format == "json":
+		return mirror.SyntaxJSON
+	case r.setup.relinksFormat(r.request.target, format), isType(contentType, "text/uri-list"):
+		return mirror.SyntaxText
+	}
+	return mirror.SyntaxNone
+}
+
+func isType(contentType, want string) bool {
+	mediaType, _, _ := strings.Cut(contentType, ";")
+	return sameName(trim(mediaType), want)
+}
+
+// mostSniffed bounds the packed bytes that are read to find the beginning of a body.
+const mostSniffed = 64 << 10
+
+// sniff returns the syntax with which a body begins, and a reader of the whole body. An upload repeats its error.
+func sniff(body io.Reader, coding string, saysForm bool) (mirror.Syntax, io.Reader) {
+	var start bytes.Buffer
+	syntax := mirror.SyntaxNone
+	if text, err := unpacked(io.TeeReader(io.LimitReader(body, mostSniffed), &start), coding); err == nil {
+		syntax = mirror.SniffSyntax(text, saysForm)
+	}
+	return syntax, io.MultiReader(&start, body)
+}
+
+func unpacked(body io.Reader, coding string) (io.Reader, error) {
+	switch coding {
+	case "":
+		return body, nil
+	case "deflate":
+		return zlib.NewReader(body)
+	}
+	return gunzip.NewReader(body), nil
+}
+
+// A lazyReader is opened by its first read, so that the origin gets the head of a request before the client has begun the body.
+type lazyReader func() io.Reader
+
+func (open lazyReader) Read(p []byte) (int, error) { return open().Read(p) }
+
 func (r *restoring) spool(body io.Reader) (*spool, error) {
 	store, room := r.setup.bodies, int64(spoolDisk)
 	if store.Dir != "" {
@@ -92,17 +163,11 @@ func (r *restoring) spool(body io.Reader) (*spool, error) {
 }
 
 // isNeeded reports whether a whole body has a link to restore.
-func (r *restoring) isNeeded(ctx context.Context, sent *spool, coding string) (needed bool, err error) {
+func (r *restoring) isNeeded(ctx context.Context, sent *spool, coding string, links mirror.Write) (needed bool, err error) {
 	body, _ := sent.open()
-	switch body = (untilDone{ctx, body}); coding {
-	case "":
-	case "deflate":
-		body, err = zlib.NewReader(body)
-	default:
-		body, err = gzip.NewReader(body)
-	}
+	body, err = unpacked(untilDone{ctx, body}, coding)
 	if err == nil {
-		needed, err = r.setup.jsonLinks.NeedsRestoring(body, r.request.target, r.base)
+		needed, err = r.setup.jsonLinks.NeedsRestoring(body, links)
 	}
 	return needed, unreadable(err)
 }

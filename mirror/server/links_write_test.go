@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"testing"
@@ -15,7 +16,10 @@ import (
 	"github.com/edgecache/edgecache/mirror"
 )
 
-const asJSON = "Content-Type: application/json"
+const (
+	asJSON = "Content-Type: application/json"
+	asForm = "Content-Type: application/x-www-form-urlencoded"
+)
 
 // A documentStore is an origin that keeps what is put, with its type.
 type documentStore struct {
@@ -84,6 +88,41 @@ func TestAWriteOfAnyLengthGivesTheOriginItsOwnLinksBack(t *testing.T) {
 	}
 }
 
+func TestAWriteOfAnyTypeGivesTheOriginItsOwnLinksBack(t *testing.T) {
+	s := storingDocuments(t, func(c *config) {
+		c.mirror.Rules = append(c.mirror.Rules, mirror.Rule{Path: "/pages/*", ReplaceLinks: true})
+	})
+	const object = `{"url": "BASE/a", "text": "see http://localhost/a"}`
+	for _, tc := range []struct{ path, header, body string }{
+		{"/docs/a", asForm, object}, {"/docs/a", "Content-Type: text/plain", object}, {"/docs/a", "X-Type: none", "\n[" + object + "]"},
+		{"/docs/a", "Content-Type: application/apply-patch+yaml", object}, {"/docs/a", "Content-Type: application/octet-stream", object},
+		{"/docs/" + strings.Repeat("0f", 20), asForm, object},
+		{"/docs/a", asForm, "a=BASE/a&b=ENCODED%2Fb&c=ENCODED&d=git%2BENCODED&json=%7B%22url%22%3A+%22ENCODED%2Fa%22%7D"},
+		{"/docs/a", "Content-Type: text/uri-list", "BASE/a\r\nBASE/b"},
+		{"/pages/a", "Content-Type: text/html", `<a href="BASE/a">see BASE/a</a>`}, {"/pages/a.yaml", asForm, "urls:\n- BASE/a\n"},
+	} {
+		with := func(base string) string {
+			return strings.NewReplacer("BASE", base, "ENCODED", url.QueryEscape(base)).Replace(tc.body)
+		}
+		sent, want := with("http://localhost"), with(s.origin.URL)
+		expect := func(how string, r reply, got string) {
+			s.documents.Clear()
+			if got != want {
+				t.Errorf("%s, %s: %s; the origin has %s", tc.header, how, r, got)
+			}
+		}
+		expect("with a length", s.submit("PUT "+tc.path, sent, tc.header), s.at(tc.path))
+		expect("in chunks", s.putInChunks(tc.path, sent, tc.header), s.at(tc.path))
+		expect("with gzip", s.submit("PUT "+tc.path, gzipped(sent), tc.header, "Content-Encoding: gzip"), gunzipped(s.at(tc.path)))
+	}
+	if s.submit("PUT /docs/a", `["http://localhost/_mirrors/api/a"]`, asJSON); s.at("/docs/a") != `["`+s.origin.URL+`/a"]` {
+		t.Errorf("by the mirror's name: the origin has %s", s.at("/docs/a"))
+	}
+	if r := s.submit("PUT /docs/a", `["http://localhost/a"]`, asForm, "Signature: x"); r.StatusCode != http.StatusUnprocessableEntity {
+		t.Errorf("with a signature: %s", r)
+	}
+}
+
 func TestAWriteThatTheDiskCannotHoldIsRestoredInChunks(t *testing.T) {
 	s := storingDocuments(t, func(c *config) { c.disk = 16 << 20 })
 	text := strings.Repeat("x", int(s.cache.Bodies().Largest(false))+2<<20)
@@ -124,7 +163,12 @@ func TestOtherWritesKeepTheirBytes(t *testing.T) {
 	s := storingDocuments(t)
 	const linked = `["http://localhost/a"]`
 	for _, tc := range [][]string{
-		{"/other", linked, asJSON}, {"/docs/a", linked}, {"/docs/a", linked, "Content-Type: text/yaml", "Content-Encoding: br"},
+		{"/other", linked, asJSON}, {"/docs/a", linked, "Content-Type: text/yaml", "Content-Encoding: br"},
+		{"/docs/a", linked, "Content-Type: application/octet-stream", "Content-Md5: x"},
+		{"/docs/a", "[source]\nregistry = \"http://localhost/a\"", asForm}, {"/docs/a", "registry=http://localhost/a\n", asForm},
+		{"/docs/a", "text=see+http://localhost/a&title=http%3A%2F%2Flocalhost%2Fa+is+down&quote=see+%22http://localhost/a%22", asForm},
+		{"/docs/a", "url: http://localhost/a", "Content-Type: text/yaml"}, {"/docs/a", "http://localhost/a", "Content-Type: text/plain"},
+		{"/docs/a", `["http://localhost/_mirrors/other/a"]`, asJSON}, {"/docs/" + strings.Repeat("0f", 32), linked},
 		{"/docs/a", linked, "Content-Type: application/vnd.oci.image.manifest.v1+json"},
 		{"/docs/a", `["a"]`, asJSON, "Content-Md5: x"}, {"/docs/a", gzipped(`["a"]`), asJSON, "Content-Encoding: gzip"},
 		{"/docs/a", `{"comment": "see http://localhost/a", "title": "http://localhost/a is down"}`, asJSON, "Signature: x"},
