@@ -39,8 +39,10 @@ func (s *Source) connect(base *url.URL, secure certs.Client, timeout time.Durati
 		t.ResponseHeaderTimeout = timeout
 		return t
 	}
-	c.reads = outbound.NewInline(outbound.NewRelayPool(open, secure), base)
+	reads := outbound.NewRelayPool(open, secure)
+	c.reads = outbound.NewInline(reads, base)
 	c.writes = outbound.NewRelayPool(open, secure)
+	c.writes.UseNames(reads.Names()) // so that reads leave a server as soon as a write has
 	c.writes.IdleConnTimeout = writesIdle
 	return c
 }

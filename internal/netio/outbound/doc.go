@@ -13,6 +13,7 @@
 //     [Pool] bounds how often it repeats a request, and follows renewed certificates.
 //     [ThirdParty] is the transport for URLs that the operator did not write.
 //     [Inline] makes ordinary reads with less work, above all under an [Abortable].
+//   - [Names] makes connections follow their host names, and keeps the last addresses while DNS fails.
 //   - [Servers] chooses among the addresses of a source, and [OutcomeOf] says what became of a write.
 //   - [Pace] and [Shared] put requests under the rate limiter and the counter of their registry.
 //   - [Identity] is the digest of a registry's options.

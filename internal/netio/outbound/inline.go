@@ -25,6 +25,7 @@ import (
 type Inline struct {
 	rest     *Pool // has the settings of both
 	origin   *url.URL
+	name     string // of the origin's host
 	address  string
 	secure   bool
 	declined atomic.Bool // rest gets all requests
@@ -35,12 +36,13 @@ type Inline struct {
 	sweep    *time.Timer   // nil: no connection is idle
 	drops    int           // counts how often all connections were given up
 	renewals uint64        // of the TLS settings, at the last request
+	move     uint64        // of the host name, likewise
 }
 
 // NewInline returns a transport for an origin. The transport of rest must come from [Transport], be unused so far, and
 // not bound its connections. Several of them may share it.
 func NewInline(rest *Pool, origin *url.URL) *Inline {
-	t, port := &Inline{rest: rest, origin: origin}, "80"
+	t, port := &Inline{rest: rest, origin: origin, name: origin.Hostname()}, "80"
 	if origin.Scheme == "https" {
 		t.secure, t.renewals, port = true, rest.renewing.tls.Renewals(renewalCheck), "443"
 	}
@@ -103,7 +105,12 @@ func (t *Inline) exchange(ctx context.Context, method string, write headWriter) 
 		if err != nil {
 			return nil, err
 		}
-		switch reply, again, err := c.exchange(ctx, method, write); {
+		reply, again, err := c.exchange(ctx, method, write)
+		failed := err != nil && !again // an idle connection that has ended is no failure
+		if failed || err == nil && reply.StatusCode >= http.StatusInternalServerError {
+			t.rest.Names().noteFailure(ctx, t.name)
+		}
+		switch {
 		case err == nil:
 			return reply, nil
 		case err == errNotSilent: // the request was not sent
@@ -136,19 +143,23 @@ func isValid(h http.Header) bool {
 // connect returns an idle connection, or else a new one. A repeated request
 // gets a new one, on which a failure is final; see [Pool].
 func (t *Inline) connect(ctx context.Context, repeated bool) (*inlineConn, error) {
-	c, drops := t.take(!repeated)
+	c, drops := t.take(!repeated, t.rest.Names().LastMove(ctx, t.name))
 	if c == nil {
 		return t.dial(ctx, drops)
 	}
 	return c, nil
 }
 
-func (t *Inline) take(reuse bool) (c *inlineConn, drops int) {
+func (t *Inline) take(reuse bool, move uint64) (c *inlineConn, drops int) {
 	renewals := t.rest.renewing.tls.Renewals(renewalCheck)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.secure && renewals > t.renewals {
 		t.renewals = renewals
+		t.dropLocked()
+	}
+	if move > t.move {
+		t.move = move
 		t.dropLocked()
 	}
 	if last := len(t.idle) - 1; reuse && last >= 0 {

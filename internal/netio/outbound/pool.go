@@ -18,7 +18,7 @@ import (
 // If a connection that was idle ends without a response, an [http.Transport] tries the next one, so a request
 // that kills its server's worker kills one for each idle connection. A Pool repeats the request on a new
 // connection instead, because the other idle ones may be dead too. It also keeps the answer to an upload that was not read,
-// and follows renewed certificates and authorities.
+// and follows renewed certificates and authorities, and host names that move.
 type Pool struct {
 	*http.Transport
 	renewing    *renewing
@@ -43,7 +43,11 @@ func NewPool(t *http.Transport, secure certs.Client) *Pool {
 		}
 		return proxy(req)
 	}
-	p := &Pool{Transport: t, renewing: newRenewing(t, secure), dial: t.DialContext}
+	p := &Pool{Transport: t, renewing: newRenewing(t, secure)}
+	dial := t.DialContext
+	p.dial = func(ctx context.Context, network, host string) (net.Conn, error) {
+		return dial(withNames(ctx, p.Names()), network, host)
+	}
 	t.DialContext = p.dialForUploads
 	return p
 }

@@ -26,6 +26,7 @@ func NewRelayPool(open func() *http.Transport, secure certs.Client) *Pool {
 	usual.Protocols.SetHTTP1(true)
 	other.HTTP2.MaxReceiveBufferPerStream = relayWindow
 	p.multiplexed = &multiplexed{Pool: NewPool(other, secure)}
+	p.multiplexed.UseNames(p.Names())
 	return p
 }
 

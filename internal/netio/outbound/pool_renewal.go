@@ -22,6 +22,8 @@ const renewalCheck = time.Second
 type renewing struct {
 	first *http.Transport // has the settings of all
 	tls   certs.Client
+	names *Names
+	moved movedHosts
 
 	mu       sync.Mutex // protects the fields below
 	renewals uint64     // of tls, when current was made
@@ -30,7 +32,7 @@ type renewing struct {
 }
 
 func newRenewing(t *http.Transport, secure certs.Client) *renewing {
-	r := &renewing{first: t, tls: secure, renewals: secure.Renewals(0), current: t, retired: t}
+	r := &renewing{first: t, tls: secure, names: new(Names), renewals: secure.Renewals(0), current: t, retired: t}
 	t.TLSClientConfig = secure.Config()
 	return r
 }
@@ -56,15 +58,25 @@ func (r *renewing) transport(req *http.Request, maxAge time.Duration) *http.Tran
 // authorities that are newer than the last check get their turn at once.
 func (r *renewing) roundTrip(req *http.Request) (*http.Response, error) {
 	t := r.transport(req, renewalCheck)
-	resp, err := t.RoundTrip(req)
+	resp, err := r.send(t, req)
 	if _, unverified := errors.AsType[*tls.CertificateVerificationError](err); !unverified {
 		return resp, err
 	}
 	next := r.transport(req, 0)
 	if again, ok := rewound(req); ok && next != t {
-		return next.RoundTrip(again)
+		return r.send(next, again)
 	}
 	return nil, err
+}
+
+// send uses t, unless the request's host has moved.
+func (r *renewing) send(t *http.Transport, req *http.Request) (*http.Response, error) {
+	resp, err := r.moved.transport(r.names, req, t).RoundTrip(req)
+	failed := err != nil && err != errSent // which only tells that an idle connection has ended
+	if failed || err == nil && resp.StatusCode >= http.StatusInternalServerError {
+		r.names.noteFailure(req.Context(), nameOf(req.URL))
+	}
+	return resp, err
 }
 
 // rewound returns a request whose body begins anew, if that is possible.
@@ -79,6 +91,7 @@ func rewound(req *http.Request) (_ *http.Request, ok bool) {
 }
 
 func (r *renewing) closeIdle() {
+	r.moved.closeIdle()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.first.CloseIdleConnections()

@@ -39,6 +39,9 @@ type TransportOptions struct {
 	// Tunnel chooses an HTTP proxy for each connection, which leads to an address that
 	// Admit has seen. It needs Admit. nil: none.
 	Tunnel Proxy
+
+	// Names follows the connections of [Dial]. A [Pool] has its own. nil: nobody follows them.
+	Names *Names
 }
 
 // Transport returns a transport that shares nothing. The caller must close its
@@ -75,12 +78,17 @@ func Dial(ctx context.Context, o TransportOptions, host string) (net.Conn, error
 	return o.dial(ctx, "tcp", host)
 }
 
-func (o TransportOptions) dial(ctx context.Context, network, host string) (net.Conn, error) {
+func (o TransportOptions) dial(ctx context.Context, _, host string) (net.Conn, error) {
 	if caller, ok := ctx.Value(callerKey{}).(context.Context); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(caller, cancel)()
+	}
+	if names, ok := ctx.Value(namesKey{}).(*Names); ok {
+		o.Names = names
+	} else if o.Names == nil {
+		o.Names = new(Names)
 	}
 	var proxy *url.URL
 	if o.Tunnel != nil {
@@ -102,7 +110,7 @@ func (o TransportOptions) dial(ctx context.Context, network, host string) (net.C
 	if proxy != nil {
 		return o.tunnel(ctx, &d, proxy, host)
 	}
-	return d.DialContext(ctx, network, host)
+	return o.Names.Dial(ctx, &d, host)
 }
 
 // A ThirdParty is the transport for URLs that somebody else than the operator
@@ -119,8 +127,13 @@ type ThirdParty struct {
 // NewThirdParty returns a transport for the grants of the key `allow`. o must have Admit.
 func NewThirdParty(o TransportOptions, secure certs.Client, grants []allowlist.Grant) *ThirdParty {
 	anonymous := certs.Client{Authorities: secure.Authorities}
-	return &ThirdParty{grants: grants, granted: NewPool(Transport(o), secure), others: NewPool(Transport(o), anonymous)}
+	t := &ThirdParty{grants: grants, granted: NewPool(Transport(o), secure), others: NewPool(Transport(o), anonymous)}
+	t.others.UseNames(t.Names())
+	return t
 }
+
+// Names returns those of all its connections.
+func (t *ThirdParty) Names() *Names { return t.granted.Names() }
 
 // RoundTrip implements [http.RoundTripper].
 func (t *ThirdParty) RoundTrip(req *http.Request) (*http.Response, error) {

@@ -99,7 +99,7 @@ func (o TransportOptions) tunnel(ctx context.Context, d *net.Dialer, proxy *url.
 	}
 	resolving, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	addrs, err := o.Resolver.LookupNetIP(resolving, "ip", name)
+	addrs, err := o.Names.Lookup(resolving, o.Resolver, name)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +117,7 @@ func (o TransportOptions) tunnel(ctx context.Context, d *net.Dialer, proxy *url.
 		asking, cancel := context.WithTimeout(ctx, connectTimeout)
 		conn, err = Tunnel(asking, conn, proxy, address)
 		if cancel(); err == nil {
-			return conn, nil
+			return o.Names.Track(conn, name, addr), nil
 		}
 		first = cmp.Or(first, fmt.Errorf("proxy %s: CONNECT %s: %w", proxy.Host, address, err))
 	}
