@@ -28,6 +28,7 @@ func TestTheHeadersOfUsualClientsLeaveTheNameAlone(t *testing.T) {
 		"cargo":   "Cargo-Protocol: version=1",
 		"Eureka":  "Discoveryidentity-Name: a|Discoveryidentity-Version: 1.4|Discoveryidentity-Id: 10.0.0.1",
 		"browser": "Sec-Ch-Ua: a|Sec-Ch-Ua-Mobile: ?0|Sec-Fetch-Site: none|Upgrade-Insecure-Requests: 1|Priority: u=0|Dnt: 1|Te: trailers",
+		"players": "Cmcd-Object: d=1|Cmcd-Request: bl=1|Cmcd-Session: sid=1|Cmcd-Status: bs|X-Playback-Session-Id: 1",
 		"tracing": "Traceparent: 1|Tracestate: 1|Baggage: 1|X-B3-Traceid: 1|X-Datadog-Trace-Id: 1|X-Amzn-Trace-Id: 1|X-Request-Id: 1",
 		"proxy":   "Via: 1.1 a|X-Forwarded-For: 10.0.0.1|X-Real-Ip: 10.0.0.1|X-Envoy-Expected-Rq-Timeout-Ms: 1|Proxy-Authorization: a",
 	} {

@@ -19,6 +19,8 @@ var harmless = setOf(
 	"Cache-Store Expires Cargo-Protocol Docker-Distribution-Api-Version",
 	"Npm-Auth-Type Npm-Command Npm-In-Ci Npm-Scope Npm-Session",
 	"Amz-Sdk-Invocation-Id Amz-Sdk-Request X-Amz-User-Agent X-Goog-Api-Client X-Ms-Client-Request-Id",
+	// video players: those with CMCD (CTA-5004), and Apple's
+	"Cmcd-Object Cmcd-Request Cmcd-Session Cmcd-Status X-Playback-Session-Id",
 	// tracing
 	"B3 Baggage Correlation-Context Elastic-Apm-Traceparent Grpc-Trace-Bin Newrelic Sentry-Trace Traceparent Tracestate Uber-Trace-Id",
 	"X-Amzn-Trace-Id X-Cloud-Trace-Context X-Dynatrace X-Ot-Span-Context X-Span-Id X-Trace-Id",
