@@ -202,6 +202,10 @@ func (ms *mirrors) downloadFromPeer(ctx context.Context, u *upstream, rec *regis
 		return nil, err
 	}
 	in := bodies.Incoming{Key: key, ID: body.ID, Body: t, Length: body.Length, Timeout: u.Timeout, Fresh: rec.Wishes.TTL > 0}
+	in.Outlook = mirror.OutlookOf(func(name string) string {
+		value, _ := rec.Metadata.Get(name)
+		return value
+	})
 	if u.Origin != nil {
 		in.Most = u.Origin.MaxBody()
 	}

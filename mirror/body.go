@@ -64,3 +64,16 @@ func bodyOf(rec *registry.Record) (status string, b Body) {
 	}
 	return status, Body{id, length}
 }
+
+// OutlookOf says by the headers of a response whether its body will end, if it has no length. Validators, ranges and the name
+// of a file describe bytes that exist already. A lifetime does not, because servers add one to all paths of a folder.
+func OutlookOf(header func(name string) string) bodies.Outlook {
+	modified, isDated := ParseDate(header("Last-Modified"))
+	sent, _ := ParseDate(header("Date"))
+	hasValidator := header("Etag") != "" || isDated && modified.Before(sent)
+	isFile := header("Accept-Ranges") == "bytes" || strings.HasPrefix(header("Content-Disposition"), "attachment")
+	if hasValidator || isFile {
+		return bodies.LikelyEnds
+	}
+	return bodies.MayBeEndless
+}

@@ -32,6 +32,8 @@ type body struct {
 	reading atomic.Bool  // it has readers
 	users   atomic.Int32 // its holds, and the callers of [Store.find]
 
+	dismissed atomic.Bool // the store wants its room back, see [Store.dismissLocked]
+
 	// These do not change once the store has the body.
 	checked *checks
 	item    segment.Item // its part of the file, if that is a segment
@@ -44,6 +46,8 @@ type body struct {
 	charged  int64         // its part of the store's reserved
 	promised int64
 	removed  bool
+	yields   bool          // it may be endless, so its room goes before any file
+	yielded  chan struct{} // nil: no eviction has waited for that room
 
 	mu      sync.Mutex // protects the fields below; taken before the store's
 	changed sync.Cond
@@ -70,6 +74,7 @@ type body struct {
 	forMember bool          // a member has asked for the download, and no client of this node
 	timeout   time.Duration // see Incoming
 	fresh     bool
+	outlook   Outlook
 	holds     int
 	readers   []*Reader   // in the order in which they came
 	wasRead   bool        // a reader for which the download was begun has come and gone
@@ -91,6 +96,8 @@ func wholeBody(s *Store, id string, t trailer) *body {
 }
 
 func (b *body) sizeLocked() int64 { return b.filed + int64(len(b.tail)) }
+
+func (b *body) endsLocked() bool { return b.length >= 0 || b.outlook == SurelyEnds }
 
 // readableLocked returns how many bytes readers may have. The last one waits until the body is
 // checked and its record stored, so that a client with all bytes can rely on both.
@@ -136,13 +143,13 @@ func (b *body) watchLocked() {
 		wait = linger
 	}
 	stored := b.holds > 0 && !b.passing
-	if stored && (b.length >= 0 || b.fresh) {
+	if stored && (b.endsLocked() || b.fresh) {
 		wait = max(wait, b.timeout)
 	}
 	size := b.sizeLocked()
 	b.timer = time.AfterFunc(wait, func() {
 		b.mu.Lock()
-		isAlive := stored && b.length >= 0 && b.sizeLocked() > size
+		isAlive := stored && b.endsLocked() && b.sizeLocked() > size
 		needed := isAlive || len(b.readers) > 0
 		if needed {
 			b.watchLocked()

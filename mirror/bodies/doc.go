@@ -33,6 +33,7 @@
 //	store_documents.go              long documents of records as files
 //	store_items*.go                 the shorter of them as items, in the files of package segment; finds them at the start
 //	store_evict.go, index.go        evicts files from a full disk, in the order of package eviction
+//	store_endless.go                the room of bodies of unknown length, which may have no end
 //	store_sweep.go, store_scrub.go  finds files at the start, removes unused ones, looks for damage
 //	store_memory.go, budget.go      the memory limit, its timeouts, and spilling to disk
 //	download.go, writer.go          begins a download, and runs it

@@ -26,6 +26,8 @@ type Incoming struct {
 	Body   io.ReadCloser // must repeat its error, and allow Close during a Read, and twice
 	Length int64         // -1: unknown
 
+	Outlook Outlook // counts only if the length is unknown
+
 	Most     int64 // a longer body is not kept; 0: only the disk sets a limit
 	InMemory int64 // up to this length the body needs no file; 0: Short, -1: none
 
@@ -49,6 +51,7 @@ type Download struct {
 func (s *Store) Begin(in Incoming) (*Download, error) {
 	b := newBody(s, in.Key, in.ID, in.Length)
 	b.source, b.timeout, b.fresh, b.holds, b.grown = in.Body, in.Timeout, in.Fresh, 1, time.Now()
+	b.outlook = in.Outlook
 	b.users.Store(1)
 	for {
 		s.mu.Lock()

@@ -21,10 +21,11 @@ type Reader struct {
 	member bool   // see [Reader.ForMember]
 	leave  func() // ends the wait for the rest of a body that passes, or closes that
 
-	rest  io.Reader // of a body that passes; nil: the reader has not come so far
-	piece []byte    // see nextOfRest
-	block int64     // one more than the block that was checked last
-	anew  bool      // no earlier check has counted for that one
+	rest   io.Reader // of a body that passes; nil: the reader has not come so far
+	ofRest int64     // how many bytes were read from that
+	piece  []byte    // see nextOfRest
+	block  int64     // one more than the block that was checked last
+	anew   bool      // no earlier check has counted for that one
 }
 
 // Progress returns the length of the body, or -1 if that is not known yet, and how much of it is there.

@@ -16,7 +16,13 @@ func (r *Reader) readRest(p []byte) (int, error) {
 		}
 		defer r.detach() // the first Read is the last that may need the file
 	}
-	return r.rest.Read(p)
+	n, err := r.rest.Read(p)
+	r.ofRest += int64(n)
+	if err == io.EOF {
+		_, kept := r.Progress()
+		r.body.store.noteEnd(r.body.key, kept+r.ofRest)
+	}
+	return n, err
 }
 
 type failing struct{ err error }

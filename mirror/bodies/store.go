@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
+	"hash/maphash"
 	"io/fs"
 	"log/slog"
 	"maps"
@@ -81,6 +82,9 @@ type Store struct {
 	failing                   atomic.Bool // the last file could not be written
 	crowded                   atomic.Bool // see [Store.WasCrowded]
 
+	seed  maphash.Seed
+	ended [1 << 10]atomic.Uint64 // hashes of keys, see [Store.noteEnd]; a new one may displace another
+
 	mu       sync.Mutex         // protects the fields below; never held over a call of the file system
 	byID     map[string]*body   // without the files that are closed
 	unfiled  map[*body]struct{} // the bodies that are no whole files
@@ -95,6 +99,8 @@ type Store struct {
 	promised int64 // the sizes that downloads of known length will reach
 	loaded   bool
 	closed   bool
+
+	unannounced map[*body]struct{} // the bodies of unknown length that have asked for room, and are no whole files
 }
 
 // New returns a store. It finds the files of an earlier process one by one, until [Store.Load] has listed them all.
@@ -122,6 +128,7 @@ func New(o Options) *Store {
 		o.Lost = func(registry.Key, string) {}
 	}
 	s := &Store{Options: o, began: time.Now(), byID: map[string]*body{}, unfiled: map[*body]struct{}{}, files: newIndex(), loaded: o.Dir == ""}
+	s.seed, s.unannounced = maphash.MakeSeed(), map[*body]struct{}{}
 	s.segments = segment.New(filepath.Join(o.Dir, "segments"), s.segmentSize)
 	s.hasItems.Store(o.Dir == "")
 	return s
@@ -231,7 +238,7 @@ func (s *Store) touch(b *body) {
 }
 
 // Largest returns the length of the largest body that can become a file. For a body of unknown length,
-// that is less, or one without end would displace all others.
+// that is less, since it may have no end.
 func (s *Store) Largest(lengthKnown bool) int64 {
 	switch {
 	case s.Dir == "":
@@ -275,6 +282,7 @@ func (s *Store) keep(b *body, size int64) {
 	s.reserved -= b.charged
 	s.promised, b.promised = s.promised-b.promised, 0
 	delete(s.unfiled, b)
+	s.settleLocked(b)
 	if stale := s.files.find(b.id); stale != 0 { // Load has listed a file that was deleted before this download
 		if item := s.files.slots[stale].item; !item.IsZero() {
 			s.segments.Drop(item, true)
@@ -356,6 +364,7 @@ func (s *Store) free(b *body, written int64) {
 	s.written.Add(-space)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.settleLocked(b)
 	s.reserved, b.charged = s.reserved-b.charged, 0
 	s.promised, b.promised = s.promised-b.promised, 0
 }

@@ -193,6 +193,12 @@ func (s *Store) evictWhile(lacksLocked func() bool) bool {
 		case (looked < leastSearched || time.Since(began) < searchTimeout) && s.searchLocked():
 			looked++
 		default:
+			if yielded := s.dismissLocked(); yielded != nil {
+				s.mu.Unlock()
+				awaitYield(yielded)
+				s.mu.Lock()
+				continue
+			}
 			if file.tier > eviction.Extra {
 				s.crowded.Store(true)
 			}

@@ -39,6 +39,9 @@ func (w *writer) run() {
 	if err == nil {
 		err = w.finish()
 	}
+	if err == nil && w.in.Length < 0 && w.file != nil {
+		w.store.noteEnd(w.key, w.filed)
+	}
 	w.conclude(err)
 }
 
@@ -134,6 +137,9 @@ func (w *writer) addInMemory(p []byte) {
 // makeRoom reports whether the store has room for the file at this size. It takes the room block by
 // block, so that bytes which never come displace nothing.
 func (w *writer) makeRoom(size int64) bool {
+	if w.dismissed.Load() {
+		return false
+	}
 	if size <= w.reserved && w.file != nil {
 		return true
 	}
@@ -143,10 +149,14 @@ func (w *writer) makeRoom(size int64) bool {
 	if length >= 0 {
 		w.reserved = min(w.reserved, length)
 		fits = !first || w.store.Dir != "" && w.store.admit(w.body, fileSize(w.key, length))
+		fits = fits && w.store.reserve(w.body, fileSize(w.key, w.reserved))
 	} else {
-		fits = size <= w.store.Largest(false)
+		w.mu.Lock()
+		outlook := w.outlook
+		w.mu.Unlock()
+		fits = size <= w.store.Largest(false) && w.store.reserveUnannounced(w.body, fileSize(w.key, w.reserved), outlook)
 	}
-	return fits && w.store.reserve(w.body, fileSize(w.key, w.reserved)) && (w.file != nil || w.store.freeInodes(1))
+	return fits && (w.file != nil || w.store.freeInodes(1))
 }
 
 // write adds to the file what memory has and p, and reports whether it could.

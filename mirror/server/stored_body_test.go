@@ -117,7 +117,7 @@ func TestReadersJoinABodyThatIsStoredWhileItStreams(t *testing.T) {
 				n := start(t, d.serve, withDisk)
 				readers := []func() (string, error){n.beginning("GET /a"), n.beginning("GET /a")}
 				if !chunked {
-					testkit.Until(t, "the download is near", func() bool { return int64(size)-n.cache.Bodies().Stats().Bytes < bodies.Short })
+					testkit.Until(t, "the download is near", func() bool { return size < bodies.Short || n.cache.Bodies().Stats().Bytes >= int64(size-1000) })
 					n.expectBody(body[size-1500:size-1200], "GET /a", fmt.Sprintf("Range: bytes=%d-%d", size-1500, size-1201))
 				}
 				close(d.rest)
@@ -349,5 +349,55 @@ func TestAFarRangeWithAnotherAcceptIsAHit(t *testing.T) {
 	n.expect(200, "GET /file", "Accept: */*,application/metalink+xml")
 	if r := n.expect(206, "GET /file", "Accept: */*", fmt.Sprintf("Range: bytes=%d-", 2*bodies.Short-1)); !r.hit() || len(n.calls()) != 1 {
 		t.Errorf("%s after %d calls", r, len(n.calls()))
+	}
+}
+
+// startFull returns a node whose disk is nearly full of files, and a function that reports whether it still has them all.
+// Other paths get so many bytes in chunks, and these headers.
+func startFull(t *testing.T, chunked string, headers ...string) (n *node, hasFiles func() bool) {
+	file := noise(1, largeSize)
+	n = start(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/file" {
+			answers(file, forAnHour, fmt.Sprint("Content-Length: ", largeSize))(w, r)
+		} else {
+			answers(chunked, headers...)(w, r)
+		}
+	}, func(c *config) { c.disk = 32 << 20 })
+	files := int(n.cache.Bodies().Room() / (largeSize + 1<<17))
+	for i := range files {
+		n.expectBody(file, fmt.Sprint("GET /file?", i))
+	}
+	return n, func() bool { return n.cache.Bodies().Stats().Evicted == 0 }
+}
+
+func TestABodyThatMayBeEndlessEvictsNothing(t *testing.T) {
+	t.Parallel()
+	frames := noise(2, 12<<20)
+	for _, lifetime := range []string{"Cache-Control: no-cache", forAnHour} {
+		n, hasFiles := startFull(t, frames, lifetime)
+		for i := range 2 {
+			n.expectBody(frames, fmt.Sprint("GET /camera?", i))
+		}
+		if !hasFiles() {
+			t.Errorf("%s: %+v", lifetime, n.cache.Bodies().Stats())
+		}
+	}
+}
+
+func TestAFullDiskTakesABodyWithoutLengthThatIsKnownToEnd(t *testing.T) {
+	t.Parallel()
+	archive := noise(2, 4<<20)
+	for _, sign := range []string{`Etag: "1"`, "Content-Disposition: attachment"} {
+		n, _ := startFull(t, archive, forAnHour, sign)
+		n.expectBody(archive, "GET /a")
+		if r := n.expectBody(archive, "GET /a"); !r.hit() {
+			t.Errorf("%s: %s", sign, r.how())
+		}
+	}
+	n, _ := startFull(t, archive, forAnHour)
+	n.expectBody(archive, "GET /a")
+	n.expectBody(archive, "GET /a", "Cache-Control: no-cache") // otherwise it passes while its marker lasts
+	if r := n.expectBody(archive, "GET /a"); !r.hit() {
+		t.Errorf("after it has ended once: %s", r.how())
 	}
 }

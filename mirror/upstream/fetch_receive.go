@@ -85,7 +85,25 @@ func (f *fetch) incoming(store *bodies.Store, resp *http.Response, fresh bool) b
 		in.Most = min(cmp.Or(in.Most, bodies.Short), mostInMemory)
 		in.InMemory = in.Most
 	}
+	if in.Length < 0 {
+		in.Outlook = f.outlook(store, resp.Header)
+	}
 	return in
+}
+
+// outlook says whether a body of unknown length will end.
+func (f *fetch) outlook(store *bodies.Store, h http.Header) bodies.Outlook {
+	if f.ticket != nil && f.ticket.Purpose == mirror.ToPrefetch { // a range has shown its length, or a copy its end
+		return bodies.SurelyEnds
+	}
+	hasDigest := f.options.IsOfRegistry(f.request.Target) || digestOfName(f.options, f.name, h) != ""
+	hasContent := f.held != nil && f.heldHead.Status == http.StatusOK
+	// The held body may still be arriving for another viewer of the same stream.
+	endedBefore := hasContent && (f.heldHead.Body.ID == "" || store.Has(f.key(), f.heldHead.Body.ID))
+	if hasDigest || endedBefore {
+		return bodies.LikelyEnds
+	}
+	return mirror.OutlookOf(h.Get)
 }
 
 // gathering returns how long clients wait for a short body to be whole.
