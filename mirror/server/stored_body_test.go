@@ -401,3 +401,24 @@ func TestAFullDiskTakesABodyWithoutLengthThatIsKnownToEnd(t *testing.T) {
 		t.Errorf("after it has ended once: %s", r.how())
 	}
 }
+
+func TestAStreamOfRecordsWithACopyDoesNotWaitForItsSecondRecord(t *testing.T) {
+	t.Parallel()
+	const first = "{}\n"
+	var pauses atomic.Bool
+	n := start(t, func(w http.ResponseWriter, r *http.Request) {
+		answers(first, "Content-Type: application/x-ndjson")(w, r)
+		w.(http.Flusher).Flush()
+		if pauses.Load() {
+			<-r.Context().Done()
+		}
+	}, func(c *config) { c.mirror.Timeout = time.Hour })
+	n.expectBody(first, "GET /events")
+	pauses.Store(true)
+	c := n.dial().send(head("GET /events"))
+	defer c.Close()
+	resp := c.begin("GET")
+	if _, err := io.ReadFull(resp.Body, make([]byte, len(first))); err != nil || resp.ContentLength >= 0 {
+		t.Errorf("%v, %v", resp.Header, err)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -45,7 +46,9 @@ func (f *fetch) receive(ctx context.Context, resp *http.Response, fresh bool) (c
 	case unframed && in.Check == nil:
 		return content{}, mirror.ReasonStream, nil
 	}
-	began, timeout := time.Now(), f.gathering(unframed)
+	// The silence of an origin that has a copy is an outage, but that of a stream is only the pause between two events.
+	mayFallBack := f.held != nil && !isStreamOfRecords(resp)
+	began, timeout := time.Now(), f.gathering(unframed || mayFallBack)
 	// The download keeps the other half, so that it does not take what has been read for a sign of life.
 	if document, whole := readShort(store, &in, timeout/2, unframed); whole {
 		if in.Check != nil {
@@ -58,7 +61,7 @@ func (f *fetch) receive(ctx context.Context, resp *http.Response, fresh bool) (c
 	if err != nil {
 		return content{}, "", err
 	}
-	document, err := f.gather(ctx, download, max(timeout-time.Since(began), timeout/2), unframed)
+	document, err := f.gather(ctx, download, max(timeout-time.Since(began), timeout/2), unframed, mayFallBack)
 	if err == nil && document == nil {
 		download.Release() // the cache takes a hold of its own
 		return content{body: mirror.Body{ID: in.ID, Length: in.Length}}, "", nil
@@ -107,14 +110,22 @@ func (f *fetch) outlook(store *bodies.Store, h http.Header) bodies.Outlook {
 }
 
 // gathering returns how long clients wait for a short body to be whole.
-func (f *fetch) gathering(unframed bool) time.Duration {
+func (f *fetch) gathering(isWorthWaiting bool) time.Duration {
 	switch {
 	case f.bodies == nil:
 		return f.options.Timeout
-	case f.held != nil || unframed:
+	case isWorthWaiting:
 		return longGathering
 	}
 	return gathering
+}
+
+// recordTypes are the media types whose records a client uses as they come.
+var recordTypes = []string{"application/x-ndjson", "application/ndjson", "application/jsonl", "application/x-jsonlines",
+	"application/json-seq", "application/stream+json"}
+
+func isStreamOfRecords(resp *http.Response) bool {
+	return resp.ContentLength < 0 && slices.Contains(recordTypes, mirror.MediaType(resp.Header))
 }
 
 // readShort reads a body of known length or in chunks straight into its document, if memory may hold that. Most bodies come
@@ -137,8 +148,8 @@ func readShort(store *bodies.Store, in *bodies.Incoming, timeout time.Duration, 
 
 // gather returns a short body that comes quickly, or nil for one that the cache must follow. A body whose
 // end nothing marks gets no record until it has proved whole, or other nodes would keep what may be a half.
-func (f *fetch) gather(ctx context.Context, download *bodies.Download, timeout time.Duration, unframed bool) ([]byte, error) {
-	switch done, err := download.Gather(ctx, timeout, f.held != nil); {
+func (f *fetch) gather(ctx context.Context, download *bodies.Download, timeout time.Duration, unframed, mayFallBack bool) ([]byte, error) {
+	switch done, err := download.Gather(ctx, timeout, mayFallBack); {
 	case done:
 		return download.Wait(context.WithoutCancel(ctx))
 	case err == nil && unframed:
