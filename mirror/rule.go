@@ -30,7 +30,7 @@ type Rule struct {
 
 	// The JSON of rules is a part of a mirror's identity, so a key counts only where it is used.
 	StatusTTL       map[string]time.Duration `yaml:"status_ttl,omitempty" json:",omitempty"`      // of the other statuses
-	Immutable       bool                     `yaml:"immutable,omitempty" json:",omitempty"`       // a name never changes, so a response has a TTL even if the origin gives none
+	Immutable       bool                     `yaml:"immutable,omitempty" json:",omitempty"`       // a name never changes, so TTL yields to a digest and to the origin, and is an hour if it is nil
 	IgnoreNoCache   bool                     `yaml:"ignore_no_cache,omitempty" json:",omitempty"` // clients cannot ask for a newer response
 	DropCookies     registry.Strings         `yaml:"drop_cookies,omitempty" json:",omitempty"`    // globs of names, in both directions
 	DropParameters  registry.Strings         `yaml:"drop_parameters,omitempty" json:",omitempty"` // globs of names
@@ -43,9 +43,9 @@ type Rule struct {
 	Content ContentKind `yaml:"content,omitempty" json:"-"` // [Options.WithDefaults] moves it to Options.Contents
 }
 
-// TTLOf returns how long a response with a status is fresh, and whether the rule says so.
+// TTLOf returns how long a response with a status is fresh, and whether the rule says so whatever the origin does.
 func (r *Rule) TTLOf(status int) (time.Duration, bool) {
-	if status == http.StatusOK && r.TTL != nil {
+	if status == http.StatusOK && r.TTL != nil && !r.Immutable {
 		return *r.TTL, true
 	}
 	if len(r.StatusTTL) == 0 {
@@ -146,8 +146,8 @@ func (o *Options) checkRules(rules []Rule) error {
 		if r.Pass && (len(r.StatusTTL) > 0 || r.IgnoreNoCache) {
 			bad("pass: nothing is stored, so status_ttl and ignore_no_cache have no effect; one of them expected")
 		}
-		if r.Immutable && (r.Pass || r.TTL != nil) {
-			bad("immutable: it has no effect beside ttl or pass; one of them expected")
+		if r.Immutable && r.Pass {
+			bad("pass: nothing is stored, so immutable has no effect; one of them expected")
 		}
 		if r.CachePost && r.Pass {
 			bad("pass: nothing is stored, so cache_post has no effect; for a POST that only reads, invalidate: none expected")

@@ -6,8 +6,7 @@ import "fmt"
 
 func helmJobs() []job {
 	helm := client{program: "helm/bin/helm", script: `$PROGRAM repo add edge $URL; $PROGRAM pull --untar edge/demo; mv demo/payload got`}
-	// A chart may be replaced under its name, so a node revalidates it in the two last rounds. nginx keeps it for a year.
-	return []job{{name: "helm", profile: "helm", size: large, publish: publishChart, clients: []client{helm}, nginx: nginxSetup{links: true}, stored: formerReleases, extraCalls: 2}}
+	return []job{{name: "helm", profile: "helm", size: large, publish: publishChart, clients: []client{helm}, nginx: nginxSetup{links: true}, stored: formerReleases}}
 }
 
 func chartOf(e edition) string {

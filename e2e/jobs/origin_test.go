@@ -168,7 +168,9 @@ func (o *origin) count(r *http.Request) {
 	request := fmt.Sprintf("%s %.70s", r.Method, r.URL.Path)
 	if isFile && r.Header["Cookie"] != nil {
 		request = recheck
-	} else if o.isLoginsFile(r) {
+	} else if o.revalidatesPackage(r) {
+		request = recheck
+	} else if o.isLoginsFile(r) || o.asksForChallenge(r) {
 		if o.loginsFiles[r.URL.Path]++; o.loginsFiles[r.URL.Path] > 1 {
 			request = recheck
 		}
@@ -176,8 +178,25 @@ func (o *origin) count(r *http.Request) {
 	o.calls[fmt.Sprintf("%s: %s", o.stage.Load(), request)]++
 }
 
-// recheck stands among the calls for those with which a node asks what a user's cookie or login gets for a file.
-const recheck = "a file for a user"
+// recheck stands among the calls for those with which a node asks what nginx takes for granted: that
+// the origin still has a package, that it still wants a login, and what a user's cookie or login gets for a file.
+const recheck = "a file once more"
+
+// revalidatesPackage reports whether a request is conditional, and for a file that nginx keeps for a year.
+// A digest spares a GET that call, but no HEAD.
+func (o *origin) revalidatesPackage(r *http.Request) bool {
+	if strings.Contains(r.URL.Path, "/sha256:") {
+		return r.Method == http.MethodHead
+	}
+	isImmutable := o.job.nginx.immutable != "" && regexp.MustCompile(o.job.nginx.immutable).MatchString(r.URL.Path)
+	isConditional := r.Header["If-None-Match"] != nil || r.Header["If-Modified-Since"] != nil
+	return isConditional && (isImmutable || o.isSecondHost(r))
+}
+
+// asksForChallenge reports whether a client that has a login tries without it.
+func (o *origin) asksForChallenge(r *http.Request) bool {
+	return o.job.holder == eachClient && o.job.application == nil && r.Header["Authorization"] == nil
+}
 
 // isLoginsFile reports whether a client with its own login asks for a file that never changes.
 func (o *origin) isLoginsFile(r *http.Request) bool {

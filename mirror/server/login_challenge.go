@@ -8,7 +8,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// git, uv and Maven send their login only after a challenge, so a challenge for content has a TTL.
+// git, uv and Maven send their login only after a challenge, so an operator may give the challenge for content a TTL.
 
 func (t *transaction) isSharedChallenge(rec *registry.Record) bool {
 	return !t.query.Private && t.setup.headOf(rec).Status == http.StatusUnauthorized && t.setup.ContentOf(t.request.target) != mirror.ContentNone

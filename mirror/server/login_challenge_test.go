@@ -10,29 +10,34 @@ import (
 
 func withOwnLogins(c *config) { c.mirror.Credentials = mirror.CredentialsPrivate }
 
-func TestOnlyAConstantChallengeForAnonymousReadsOfContentIsReused(t *testing.T) {
+var reusedChallenge = mirror.Rule{Path: "/*", StatusTTL: map[string]time.Duration{"401": time.Hour}}
+
+func reusingChallenges(c *config) { c.mirror.Rules = append(c.mirror.Rules, reusedChallenge) }
+
+func TestAChallengeIsReusedOnlyByARule(t *testing.T) {
 	const plain, noCache = "Accept: */*", "Cache-Control: no-cache"
+	ignoring := reusedChallenge
+	ignoring.IgnoreNoCache = true
 	for _, row := range []struct {
-		path, challenge, header string
-		rule                    mirror.Rule
-		calls                   int
+		header string
+		rule   mirror.Rule
+		calls  int
 	}{
-		{"/list", `Basic realm="a"`, plain, mirror.Rule{Path: "/other"}, 1},
-		{"/list", `Digest nonce="1"`, plain, mirror.Rule{Path: "/other"}, 2},
-		{"/own/list", "Basic", plain, mirror.Rule{Path: "/other"}, 2},
-		{"/list", "Basic", wrongLogin, mirror.Rule{Path: "/other"}, 2},
-		{"/list", "Basic", noCache, mirror.Rule{Path: "/other"}, 2},
-		{"/list", "Basic", noCache, mirror.Rule{Path: "/other", IgnoreNoCache: true}, 1},
-		{"/list", "Basic", plain, mirror.Rule{Path: "/list", StatusTTL: map[string]time.Duration{"401": 0}}, 2},
+		{plain, mirror.Rule{Path: "/other"}, 2},
+		{plain, reusedChallenge, 1},
+		{noCache, reusedChallenge, 2},
+		{noCache, ignoring, 1},
 	} {
 		n, say := startSaying(t, forPackages, withOwnLogins, func(c *config) { c.mirror.Rules = append(c.mirror.Rules, row.rule) })
-		say(utterance{status: 401, headers: "Cache-Control: private|Www-Authenticate: " + row.challenge})
+		say(utterance{status: 401, headers: `Www-Authenticate: Basic realm="a"`})
 		for range 2 {
-			n.expect(401, "GET "+row.path, row.header)
+			n.expect(401, "GET /list", row.header)
 		}
 		if got := len(n.calls()); got != row.calls {
 			t.Errorf("%+v: %d calls", row, got)
 		}
+		say(unavailable)
+		n.expect(401, "GET /list", row.header)
 	}
 }
 
@@ -44,7 +49,7 @@ func TestAReusedChallengeKeepsNoLoginFromTheOrigin(t *testing.T) {
 			return
 		}
 		answers("list", "Cache-Control: private")(w, r)
-	}, forPackages, withOwnLogins)
+	}, forPackages, withOwnLogins, reusingChallenges)
 	for _, login := range []string{annsLogin, "X-Badge: ann", "X-Badge: ann"} {
 		n.expect(401, "GET /list")
 		n.expect(200, "GET /list", login)
@@ -52,7 +57,7 @@ func TestAReusedChallengeKeepsNoLoginFromTheOrigin(t *testing.T) {
 }
 
 func TestGitsPragmaReusesAChallenge(t *testing.T) {
-	n, say := startSaying(t, forPackages, func(c *config) { c.mirror.Credentials = mirror.CredentialsPrivate })
+	n, say := startSaying(t, forPackages, withOwnLogins, reusingChallenges)
 	say(utterance{401, "Www-Authenticate: Basic", ""})
 	n.expect(401, "GET /a.git/info/refs", "Pragma: no-cache")
 	if r := n.expect(401, "GET /a.git/info/refs", "Pragma: no-cache"); !r.hit() {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"path"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
@@ -18,29 +17,41 @@ import (
 var (
 	errDigest = errors.New("the body does not match the digest in its URL")
 	errNoJSON = errors.New("the body is no JSON, as that of a container registry would be")
+	errPage   = errors.New("the body is a page of HTML, and no blob")
 )
 
 // mostManifest is the size up to which the distribution specification has registries take a manifest.
 const mostManifest = 4 << 20
 
-// digestIn returns the digest that ends the path of a target, or "".
-func digestIn(target string) digest.Digest {
-	asked, _, _ := strings.Cut(target, "?")
-	d, err := digest.Parse(path.Base(asked))
-	if err != nil || strings.Contains(asked, "/referrers/") { // these only refer to it
-		return ""
+// digestIn returns the digest in the fetch's URL, or "" if there is none that the node can compute.
+func (f *fetch) digestIn() digest.Digest {
+	return computable(f.options.DigestIn(f.request.Target))
+}
+
+func computable(text string) digest.Digest {
+	if d := digest.Digest(text); d.Validate() == nil {
+		return d
 	}
-	return d
+	return ""
+}
+
+// isOpaqueBlob reports whether the fetch is for a blob whose digest has an algorithm that only its client knows.
+func (f *fetch) isOpaqueBlob() bool {
+	target := f.request.Target
+	return f.options.DigestIn(target) != "" && f.digestIn() == "" && !mirror.IsManifest(target)
 }
 
 // checkOfRegistry returns the test for a body of a container registry with status 200. The node has
 // followed redirects to any host, and the last may have shown a login page.
 func (f *fetch) checkOfRegistry(h http.Header) func(*io.SectionReader) error {
-	want := digestIn(f.request.Target)
+	want := f.digestIn()
 	signed := strings.HasSuffix(mirror.MediaType(h), "+prettyjws") // the digest of Docker's first format leaves out the signatures
 	return func(body *io.SectionReader) error {
 		if want != "" && !signed {
 			return checkDigest(want, h, body)
+		}
+		if f.isOpaqueBlob() {
+			return checkNoPage(h, body)
 		}
 		if mirror.IsGzip(h) {
 			return checkJSON(unpacked(body))
@@ -54,6 +65,19 @@ func checkDigest(want digest.Digest, h http.Header, body *io.SectionReader) erro
 		return nil
 	}
 	return errDigest
+}
+
+// checkNoPage refuses a body that the server calls HTML, and that is HTML. A registry gives all blobs a binary type.
+func checkNoPage(h http.Header, body *io.SectionReader) error {
+	var plain io.Reader = body
+	if mirror.IsGzip(h) {
+		plain = unpacked(body)
+	}
+	start, _ := io.ReadAll(io.LimitReader(plain, sniffed))
+	if isHTML(mirror.MediaType(h)) && markup.Match(start) {
+		return errPage
+	}
+	return nil
 }
 
 func matches(want digest.Digest, body io.Reader) bool {
@@ -83,6 +107,6 @@ func unpacked(body *io.SectionReader) io.Reader {
 func (f *fetch) nameDigest(resp *http.Response, document []byte) {
 	isManifest := f.options.IsOfRegistry(f.request.Target) && strings.Contains(f.request.Target, "/manifests/")
 	if isManifest && resp.StatusCode == http.StatusOK && len(document) > 0 && resp.Header[digestHeader] == nil && !mirror.IsGzip(resp.Header) {
-		resp.Header.Set(digestHeader, cmp.Or(digestIn(f.request.Target), digest.FromBytes(document)).String())
+		resp.Header.Set(digestHeader, cmp.Or(f.digestIn(), digest.FromBytes(document)).String())
 	}
 }

@@ -76,7 +76,7 @@ func (s *Source) follow(origin *servers, req *request, target string) (resp resp
 		}
 		if anywhere && s.isOrigin(req, to) && resp.to.url.Host == s.base.Host {
 			ask = s.askingOrigin(origin, resp.to)
-		} else if to.Scheme != s.base.Scheme && to.Scheme != "https" && !s.hosts.Have(to) && digestIn(target) == "" {
+		} else if to.Scheme != s.base.Scheme && to.Scheme != "https" && !s.hosts.Have(to) && computable(s.options.DigestIn(target)) == "" {
 			return response{}, fmt.Errorf("%w: a redirect leaves TLS, and no digest would show a forged answer", mirror.ErrSecondHost)
 		}
 		resp, err = followRedirect(ask, req, resp.Response().Header, to)
@@ -188,7 +188,7 @@ func joined(redirect, file http.Header) http.Header {
 	}
 	limit := ""
 	switch {
-	case headers.ParseCacheControl(file["Cache-Control"]).NoStore:
+	case headers.ParseCacheControl(file["Cache-Control"]).NoStore, mirror.DirectivesOf(file).NoStore:
 		limit = "no-store"
 	case lifeLeft(file) < lifeLeft(redirect):
 		limit = "no-cache"

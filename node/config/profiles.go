@@ -82,6 +82,11 @@ func (r *Registry) applyProfile(m *strictyaml.Mistakes, at string, o *MirrorOpti
 		})
 	}
 	own, added := o.Rules, p.Options.(*MirrorOptions).Rules
+	for i := range added { // The TTL in a profile's rule only holds the place of the operator's.
+		if added[i].TTL != nil && r.TTL != nil {
+			added[i].TTL = new(max(*r.TTL, 0))
+		}
+	}
 	// Without replace_links, a rule that only sets a TTL would send clients past the mirror.
 	keepLinks := func(i int, replaced mirror.Rule) {
 		if replaced.ReplaceLinks && !m.IsSet(fmt.Sprintf("%s.rules[%d].replace_links", at, i)) {

@@ -52,7 +52,7 @@ func TestTheManualHasACommandForEachProfile(t *testing.T) {
 
 func TestAProfileIsOnlyItsKeys(t *testing.T) {
 	profiled, _ := mustParseMirror(t, "profile: apt")
-	written, _ := mustParseMirror(t, `forward: [Accept*, Content-*, Date], stale_if_error: 8760h, rules: [{path: "*.deb", immutable: true}, {path: "*/by-hash/*", immutable: true}]`)
+	written, _ := mustParseMirror(t, `forward: [Accept*, Content-*, Date], stale_if_error: 8760h, rules: [{path: "*.deb", immutable: true, ttl: 0s}, {path: "*/by-hash/*", immutable: true, ttl: 0s}]`)
 	if !profiled.StaleIfErrorImplied || written.StaleIfErrorImplied {
 		t.Error("guards would take the stale_if_error of a profile for the operator's, or the reverse")
 	}
@@ -97,7 +97,7 @@ func TestTheOperatorsKeysAndRulesComeFirst(t *testing.T) {
 		t.Errorf("forward %v, stale_if_error %s, warnings %q", o.Forward, r.StaleIfError, warnings)
 	}
 	for target, want := range map[string]string{
-		"/simple/acme-a/": "10s true", "/simple/b/": "1m0s true", "/simple/raw/a": "<nil> false", "/a.whl": "1m0s false", "/a.tar.gz": "<nil> false", "/other": "1m0s false",
+		"/simple/acme-a/": "10s true", "/simple/b/": "1m0s true", "/simple/raw/a": "<nil> false", "/a.whl": "1m0s false", "/a.tar.gz": "1m0s false", "/other": "1m0s false",
 	} {
 		if rule := o.Rule(target); fmt.Sprint(rule.TTL, o.ReplacesLinks(target)) != want {
 			t.Errorf("%s: %v %v, want %s", target, rule.TTL, o.ReplacesLinks(target), want)
@@ -178,25 +178,13 @@ func TestAnExceptionThatAnEarlierRuleHidesIsRefused(t *testing.T) {
 	}
 }
 
-func TestNoProfileGivesATTLToANameThatMayChange(t *testing.T) {
-	changing := map[string]string{
-		"apt":       "/dists/stable/InRelease /dists/stable/main/binary-all/Packages.gz",
-		"cargo":     "/config.json /do/wn/downloader",
-		"downloads": "/releases/versions.json /releases/vault/index.json /releases/v1/latest.txt /releases/v1/a.tgz",
-		"go":        "/a/@v/list /a/@latest /a/@v/main.info",
-		"helm":      "/index.yaml",
-		"images":    "/v2/a/manifests/v1 /v2/a/manifests/sha256-0f.sig /v2/a/referrers/sha256:0f",
-		"maven":     "/a/b/maven-metadata.xml.sha1 /a/b/1-SNAPSHOT/b-1-SNAPSHOT.jar",
-		"models":    "/a/b/resolve/v1/c.safetensors",
-		"npm":       "/a /a/latest",
-		"nuget":     "/v3/a/index.json",
-		"pip":       "/simple/a/",
-	}
-	for name, targets := range changing {
+func TestNoProfileGivesATTL(t *testing.T) {
+	for _, name := range Profiles() {
 		r, _ := mustParseMirror(t, "profile: "+name)
-		for target := range strings.FieldsSeq(targets) {
-			if ttl := r.Mirror().Rule(target).TTL; ttl != nil {
-				t.Errorf("%s: %s is fresh for %s", name, target, ttl)
+		for _, rule := range r.Mirror().Rules {
+			hasTTL := rule.TTL != nil && *rule.TTL > 0 || rule.TTL == nil && rule.Immutable
+			if hasTTL || len(rule.StatusTTL) > 0 {
+				t.Errorf("%s: %+v", name, rule)
 			}
 		}
 	}

@@ -6,9 +6,9 @@ forward: [Accept*, Content-*, Date]
 # A build needs last year's lists and files as much as today's.
 stale_if_error: 8760h
 rules:
-  # A package never changes, and neither does a list under its hash. All other lists are as fresh as the origin says.
-  - {path: "*.deb", immutable: true}
-  - {path: "*/by-hash/*", immutable: true}
+  # A package is as fresh as the origin says. Your ttl counts only if it says nothing. A list that matches its hash is fresh for a year.
+  - {path: "*.deb", immutable: true, ttl: 0s}
+  - {path: "*/by-hash/*", immutable: true, ttl: 0s}
   # These outlast an outage, even if the origin calls them private.
   - {path: "*/dists/*", content: file}
   - {path: "*/by-hash/*", content: file}

@@ -10,9 +10,9 @@ max_upload: 1TiB
 rules:
   # It says by a whole URL where the crates are.
   - {path: /config.json, replace_links: true}
-  # A published crate never changes.
-  - {path: "*/download", immutable: true}
-  - {path: "*.crate", immutable: true}
+  # A published crate is as fresh as the origin says. Your ttl counts only if it says nothing.
+  - {path: "*/download", immutable: true, ttl: 0s}
+  - {path: "*.crate", immutable: true, ttl: 0s}
   # These outlast an outage, even if the origin calls them private.
   - {path: "*/config.json", content: index}
   - {path: "*/download", content: file}

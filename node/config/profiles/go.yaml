@@ -6,9 +6,9 @@ forward: [Accept*, Content-*, Date]
 # A build needs last year's lists and files as much as today's.
 stale_if_error: 8760h
 rules:
-  # A version of a module never changes.
-  - {path: "*.zip", immutable: true}
-  - {path: "*.mod", immutable: true}
+  # A version of a module is as fresh as the origin says. Your ttl counts only if it says nothing.
+  - {path: "*.zip", immutable: true, ttl: 0s}
+  - {path: "*.mod", immutable: true, ttl: 0s}
   # These outlast an outage, even if the origin calls them private.
   - {path: "*/@v/*", content: file}
   - {path: "*/@latest", content: file}

@@ -10,11 +10,11 @@ stale_if_error: 8760h
 # Uploads stream through, so the origin sets their limit.
 max_upload: 1TiB
 rules:
-  # A digest names its content. A tag can move, so it is revalidated.
-  - {path: "*/blobs/sha256:*", immutable: true}
-  - {path: "*/manifests/sha256:*", immutable: true}
+  # What matches its digest is fresh for a year, whatever your ttl is. A tag can move, so it is revalidated.
+  - {path: "*/blobs/*:*", immutable: true, ttl: 0s}
+  - {path: "*/manifests/*:*", immutable: true, ttl: 0s}
   # These outlast an outage, even if the origin says no-store.
   - {path: "*/manifests/*", content: file}
-  - {path: "*/blobs/sha256:*", content: file}
+  - {path: "*/blobs/*:*", content: file}
   - {path: "*/referrers/*", content: file}
   - {path: "*/tags/list", content: file}

@@ -10,11 +10,11 @@ max_upload: 1TiB
 rules:
   # A snapshot changes under its name, so this rule keeps the others from it.
   - {path: "*-SNAPSHOT*"}
-  # A released version never changes, although Maven asks for each file with no-cache.
-  - {path: "*.jar", immutable: true, ignore_no_cache: true}
-  - {path: "*.pom", immutable: true, ignore_no_cache: true}
-  - {path: "*.jar.sha1", immutable: true, ignore_no_cache: true}
-  - {path: "*.pom.sha1", immutable: true, ignore_no_cache: true}
+  # A released version is as fresh as the origin says, although Maven asks for each file with no-cache. Your ttl counts only if it says nothing.
+  - {path: "*.jar", immutable: true, ttl: 0s, ignore_no_cache: true}
+  - {path: "*.pom", immutable: true, ttl: 0s, ignore_no_cache: true}
+  - {path: "*.jar.sha1", immutable: true, ttl: 0s, ignore_no_cache: true}
+  - {path: "*.pom.sha1", immutable: true, ttl: 0s, ignore_no_cache: true}
   # These outlast an outage, even if the origin calls them private.
   - {path: "*/maven-metadata.xml*", content: file}
   - {path: "*/*/*/*.*", content: file}

@@ -8,8 +8,10 @@ stale_if_error: 8760h
 # Uploads stream through, so the origin sets their limit.
 max_upload: 1TiB
 rules:
-  # These paths name a commit. A branch such as main can move, so its files are revalidated.
-  - {path: "/api/resolve-cache/*", immutable: true}
+  # These paths name a commit, so they are as fresh as the origin says. Your ttl counts only if it says nothing.
+  - {path: "/api/resolve-cache/*", immutable: true, ttl: 0s}
+  # Clients ask by POST for the sizes and hashes of files. The glob demands a type, an owner and a name, since a repository may be called paths-info.
+  - {path: "*/api/*/*/*/paths-info/*", cache_post: true}
   # The hub hands out tokens here.
   - {path: "*/xet-*-token/*", content: none}
   - {path: "*/jwt", content: none}

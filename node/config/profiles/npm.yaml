@@ -8,8 +8,8 @@ stale_if_error: 8760h
 # Uploads stream through, so the origin sets their limit.
 max_upload: 1TiB
 rules:
-  # A published version never changes.
-  - {path: "*.tgz", immutable: true}
+  # A published version is as fresh as the origin says. Your ttl counts only if it says nothing.
+  - {path: "*.tgz", immutable: true, ttl: 0s}
   # Each install asks for advisories by POST, and would wait for a silent origin.
   - {path: "*/-/npm/v1/security/*", cache_post: true}
   # The list of a package's versions links to them by whole URLs.

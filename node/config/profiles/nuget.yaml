@@ -8,8 +8,8 @@ stale_if_error: 8760h
 # Uploads stream through, so the origin sets their limit.
 max_upload: 1TiB
 rules:
-  # A published version never changes.
-  - {path: "*.nupkg", immutable: true}
+  # A published version is as fresh as the origin says. Your ttl counts only if it says nothing.
+  - {path: "*.nupkg", immutable: true, ttl: 0s}
   # The documents link to each other by whole URLs.
   - {path: "*.json", replace_links: true}
   # These outlast an outage, even if the origin calls them private.

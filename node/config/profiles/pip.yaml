@@ -10,10 +10,10 @@ max_upload: 1TiB
 rules:
   # The index links to its files by whole URLs.
   - {path: "/simple/*", replace_links: true}
-  # A published file never changes.
-  - {path: "*.whl", immutable: true}
-  - {path: "*.metadata", immutable: true}
-  - {path: "*.tar.gz", immutable: true}
+  # A published file is as fresh as the origin says. Your ttl counts only if it says nothing.
+  - {path: "*.whl", immutable: true, ttl: 0s}
+  - {path: "*.metadata", immutable: true, ttl: 0s}
+  - {path: "*.tar.gz", immutable: true, ttl: 0s}
   # These outlast an outage, even if the origin calls them private.
   - {path: "*.whl", content: file}
   - {path: "*.metadata", content: file}
