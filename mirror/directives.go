@@ -9,6 +9,7 @@ import (
 )
 
 // Directives are those of a response that count for a mirror: of a valid CDN-Cache-Control, or else of Cache-Control.
+// Of Surrogate-Control, no-store counts beside them.
 type Directives struct {
 	headers.CacheControl
 	ForCDNs    bool // they are from CDN-Cache-Control
@@ -22,6 +23,9 @@ func DirectivesOf(h http.Header) Directives {
 	d.AnyPrivate = d.Private || headers.ParseCacheControl(lines).Private
 	if targeted, valid := headers.ParseCDNCacheControl(lines); valid {
 		d.CacheControl, d.ForCDNs = targeted, true
+	}
+	if headers.ParseCacheControl(h["Surrogate-Control"]).NoStore { // the other headers are then meant for browsers
+		d.NoStore, d.MustUnderstand = true, false
 	}
 	return d
 }

@@ -51,7 +51,7 @@ var hopByHop = []string{"Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy
 
 // forAllRecipients stay even if Connection names them, which RFC 9110 forbids. Without
 // them, a response for one user would look like one for all.
-var forAllRecipients = []string{"Cache-Control", "Cdn-Cache-Control", "Content-Encoding", "Set-Cookie", "Vary"}
+var forAllRecipients = []string{"Cache-Control", "Cdn-Cache-Control", "Content-Encoding", "Set-Cookie", "Surrogate-Control", "Vary"}
 
 // HopByHop returns the canonical names of the headers that never cross a proxy.
 func HopByHop() []string { return slices.Clone(hopByHop) }
