@@ -3,6 +3,7 @@ package mirror
 import (
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -57,7 +58,7 @@ func ShownTag(tag string) string {
 
 // Revokes reports whether the origin's answer to a request for a target ends all entries of the request's credential.
 func (o *Options) Revokes(target string, status int, response http.Header) bool {
-	if status != http.StatusUnauthorized {
+	if status != http.StatusUnauthorized || LacksScope(response) {
 		return false
 	}
 	// A container registry answers so whenever a client needs a token for another scope.
@@ -69,6 +70,13 @@ func (o *Options) Revokes(target string, status int, response http.Header) bool 
 		got = variant.Refused
 	}
 	return variant.Apply(got, variant.Held{Kind: variant.Page, Relation: variant.OtherURL}) == variant.Purge
+}
+
+var insufficientScope = regexp.MustCompile(`(?i)\berror\s*=\s*"?insufficient_scope\b`)
+
+// LacksScope reports whether a challenge says that the token is valid, but has no right to this URL (RFC 6750, section 3.1).
+func LacksScope(response http.Header) bool {
+	return slices.ContainsFunc(response["Www-Authenticate"], insufficientScope.MatchString)
 }
 
 // WithCredential returns an unsealed record with the tag of its credential, which may be "". revoked is what [Options.Revokes] says of its response.

@@ -50,3 +50,19 @@ func TestARegistrysChallengeRevokesNothing(t *testing.T) {
 	n.expect(401, "GET /b", bearer("ann"))
 	n.expect(401, "GET /a.tgz", bearer("ann"))
 }
+
+func TestA401ForALackOfScopeConcernsOnlyItsURL(t *testing.T) {
+	for _, refused := range []string{"GET /admin", "POST /admin"} {
+		n, say := startSaying(t, withProfile("api"))
+		say(utterance{200, "Cache-Control: private, max-age=0", "good"})
+		n.expect(200, "GET /orders", bearer("ann"))
+		n.expect(200, "GET /admin", bearer("ann"))
+		say(utterance{401, `Www-Authenticate: Bearer realm="api", error="insufficient_scope"`, "no"})
+		n.expect(401, refused, bearer("ann"))
+		say(unavailable)
+		n.expectBody("good", "GET /orders", bearer("ann"))
+		if r := n.ask("GET /admin", bearer("ann")); refused == "GET /admin" && r.body == "good" {
+			t.Errorf("the refused URL gets %s", r)
+		}
+	}
+}
