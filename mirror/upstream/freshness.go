@@ -53,12 +53,9 @@ func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http
 		forAll = said.AreForSharedCaches(status, h)
 	}
 	revalidates := cc.MustRevalidate || cc.ProxyRevalidate
-	lasts := !cc.NoCache && (life > 0 || !revalidates && cc.StaleWhileRevalidate.Value > 0)
+	lasts := !cc.NoCache && life > 0 // a window for stale answers says how old one may be, and not who may get it
 	if ruled {
 		lasts = ttl > 0
-	}
-	if written := o.StaleWhileRevalidate; written != nil && *written > 0 {
-		lasts = true
 	}
 	v := verdict{decision: decide(facts{
 		private: private,
