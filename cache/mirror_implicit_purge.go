@@ -41,17 +41,17 @@ func (ms *mirrors) applyImplicitPurge(ctx context.Context, f *flight, h holding,
 		w.doubt(bare)
 	}
 	held, local := ms.heldRecord(ctx, f, h), u.local(f.key.Name)
-	if held != nil && w.variants.request.IsForOtherTenant(held) { // it has come during the flight
+	r.forOneClient = held != nil && w.variants.request.IsForOtherAddress(held) && !mirror.ImpliesPurge(held) // that keeps its place
+	if held != nil && w.isOfOthers(held) {                                                                   // it has come during the flight
 		held = nil
 	}
-	r.forOneClient = false
 	switch effect := w.effectOn(held); {
 	case effect == variant.Keep, local && effect != variant.Prevail:
 	case effect == variant.Prevail, effect == variant.Verify && !w.general():
 		r.forOneClient = true
 		return asOf
 	default:
-		if asOf = w.purgeOwn(rec.Tags, asOf); !w.purged[0].ByKey() && len(w.variants.request.URLs()) == 1 {
+		if asOf = w.purgeOwn(held, rec.Tags, asOf); !w.purged[0].ByKey() && len(w.variants.request.URLs()) == 1 {
 			return asOf // the URL covers all names that peers may have
 		}
 	}
@@ -94,8 +94,8 @@ func (ms *mirrors) heldRecord(ctx context.Context, f *flight, h holding) *regist
 	return held.rec
 }
 
-// refusesEverybody repeats a refused request without the harmless headers of its client,
-// because the origin may only dislike those. If that fails, the refusal counts.
+// refusesEverybody has the stranger of a web site repeat a refused request,
+// because the origin may only dislike its client. If that fails, the refusal counts.
 func (ms *mirrors) refusesEverybody(bare context.Context, u *upstream, name string, have *registry.Record) bool {
 	shared := &flight{up: u, key: registry.Key{Registry: u.Name, Name: name}, insists: true}
 	shared.until.Store(int64(ms.now() + u.fillBudget()))
@@ -149,14 +149,22 @@ func (w *implicitPurge) effectOn(rec *registry.Record) variant.Effect {
 	}
 	request, relation := w.variants.request, variant.OtherHeaders
 	switch _, otherFormat := request.OtherFormat(rec.Key.Name); {
-	case request.IsForOtherTenant(rec), w.says.Forbids && request.IsForInsiders(rec):
+	case w.isOfOthers(rec):
 		relation = variant.OtherTenant
 	case otherFormat:
 		relation = variant.OtherFormat
 	case w.up.personal(w.key.Name), request.Selects(rec):
 		relation = variant.SameRequest
 	}
-	return variant.Apply(w.says.Answer(), mirror.HeldOf(rec, relation))
+	held := mirror.HeldOf(rec, relation)
+	held.Uncheckable = !request.HasStranger()
+	return variant.Apply(w.says.Answer(), held)
+}
+
+// isOfOthers reports whether a response belongs to clients of whom the refusal says nothing.
+func (w *implicitPurge) isOfOthers(rec *registry.Record) bool {
+	request := w.variants.request
+	return request.IsForOtherTenant(rec) || w.says.HasAddress && request.IsForOtherAddress(rec)
 }
 
 // recheckEvery is how often a web site's repeated refusal counts as news. The page may have come and gone under other names since.
@@ -184,7 +192,7 @@ func (w *implicitPurge) purgeVariants() {
 	vs.searchMemory()
 	remains := false
 	for _, v := range vs.found {
-		purged := v.entry.key != w.key && v.confirmed <= w.asked && w.judge(v.rec, mirror.ImplicitPurgeScope(v.rec.Key))
+		purged := v.entry.key != w.key && v.confirmed <= w.asked && w.judge(v.rec, mirror.ImplicitPurgeScopeOf(v.rec.Key, v.rec))
 		remains = remains || !purged && !mirror.IsNegative(v.rec) && !mirror.ImpliesPurge(v.rec)
 	}
 	vs.found = nil
@@ -243,11 +251,11 @@ func (w *implicitPurge) refuses(rec *registry.Record) bool {
 // purgeOwn invalidates what the implicit purge covers by this node's name. asOf and tags are those
 // of the response. It returns a position at which the response is not covered too, unless
 // another invalidation covers it.
-func (w *implicitPurge) purgeOwn(tags []string, asOf registry.Position) registry.Position {
+func (w *implicitPurge) purgeOwn(held *registry.Record, tags []string, asOf registry.Position) registry.Position {
 	w.order.Lock()
 	before, covered := w.gens.Position(), w.gens.WorstModeSince(w.key, tags, asOf) > registry.ModeNone
 	w.order.Unlock()
-	if position := w.purge(mirror.ImplicitPurgeScope(w.key)); !covered && position == before+1 {
+	if position := w.purge(mirror.ImplicitPurgeScopeOf(w.key, held)); !covered && position == before+1 {
 		return position
 	}
 	return asOf
@@ -293,9 +301,14 @@ func (ms *mirrors) oldestToPurge(ctx context.Context, a registry.Ask, fromDisk b
 		}
 		vs.add(recalled)
 		vs.searchMemory()
-		found = append(found, vs.found...)
 		if own.record() != nil { // however old it is, since the bound on ages may be raised
-			found = append(found, storedVariant{rec: own.rec, confirmed: own.confirmedAt(), fit: variant.FitExactly, entry: own})
+			vs.found = append(vs.found, storedVariant{rec: own.rec, confirmed: own.confirmedAt(), fit: variant.FitExactly, entry: own})
+		}
+		for _, v := range vs.found {
+			if vs.request.IsForOtherAddress(v.rec) { // it stays, so it must not hide one that goes
+				v.fit = variant.FitNone
+			}
+			found = append(found, v)
 		}
 	}
 	ms.order.Lock()
@@ -425,7 +438,7 @@ func (w *implicitPurge) askMember(member uint64) (settled bool) {
 	defer func() { <-w.turn }()
 	for _, cp := range copies {
 		s := mirror.ImplicitPurgeScope(cp.Key)
-		if own := mirror.ImplicitPurgeScope(w.key); own.ByKey() && !mirror.IsStandIn(cp.Record) {
+		if own := mirror.ImplicitPurgeScope(w.key); own.ByKey() && !mirror.IsStandIn(cp.Record) || mirror.IsAddressed(cp.Record) {
 			s = registry.Selector{Key: cp.Key}
 		} else if !own.ByKey() && strings.HasPrefix(cp.Key.Name, own.Prefix) {
 			s = own

@@ -53,8 +53,8 @@ func (d *mirrorControl) Connect(raw net.Conn, secure bool, head access.Head) acc
 	return &mirrorGuest{Head: head, control: d, raw: raw, secure: secure, peer: addrOf(raw.RemoteAddr()), owner: owner}
 }
 
-func (d *mirrorControl) Outsider(address netip.Addr) access.Guest {
-	return &mirrorGuest{control: d, peer: address, client: address, token: auth.Anyone}
+func (d *mirrorControl) Stranger(address netip.Addr) access.Guest {
+	return &mirrorGuest{control: d, peer: address, sender: address, client: address, token: auth.Anyone}
 }
 
 // A mirrorGuest implements [access.Guest].
@@ -67,7 +67,9 @@ type mirrorGuest struct {
 	owner   *clientlimit.Client
 
 	// The other fields are those of the present request.
-	client     netip.Addr
+	sender     netip.Addr
+	isFirstHop bool       // see [access.Guest.Sender]
+	client     netip.Addr // whom filters and the origin judge
 	credential []byte
 	scope      string
 	port       *port           // whose tokens count
@@ -101,11 +103,15 @@ func (g *mirrorGuest) Fork(to access.Mirror, head access.Head, spare access.Gues
 	if !ok {
 		fork = new(mirrorGuest)
 	}
-	*fork = mirrorGuest{Head: head, control: to.(*mirrorControl), peer: g.peer, client: g.client, token: g.token}
+	*fork = mirrorGuest{Head: head, control: to.(*mirrorControl), peer: g.peer, sender: g.sender, isFirstHop: g.isFirstHop, client: g.client, token: g.token}
 	return fork
 }
 
 func (g *mirrorGuest) ClientIP() netip.Addr { return g.client }
+
+func (g *mirrorGuest) SetClientIP(address netip.Addr) { g.client = address }
+
+func (g *mirrorGuest) Sender() (netip.Addr, bool) { return g.sender, g.isFirstHop }
 
 func (g *mirrorGuest) FromTrustedProxy() bool {
 	return g.control.server.live.Load().trusts(g.peer)
@@ -118,7 +124,7 @@ func (g *mirrorGuest) ClientZone() string {
 	return g.NetworkZone()
 }
 
-func (g *mirrorGuest) NetworkZone() string { return g.control.server.ZoneOf(g.client) }
+func (g *mirrorGuest) NetworkZone() string { return g.control.server.ZoneOf(g.sender) }
 
 func (g *mirrorGuest) ClientToken() string {
 	if g.token == nil || g.token == auth.Anyone {
@@ -149,12 +155,14 @@ func (g *mirrorGuest) arrive() error {
 	}
 	s := g.control.server
 	now, owner := s.live.Load(), g.owner
-	if g.client = g.peer; now.trusts(g.peer) {
-		g.client = now.behind(g.peer, g.PeekAll(fasthttp.HeaderXForwardedFor))
+	g.sender, g.isFirstHop = g.peer, false
+	if now.trusts(g.peer) {
+		g.sender, g.isFirstHop = now.behind(g.peer, g.PeekAll(fasthttp.HeaderXForwardedFor))
 	}
+	g.client = g.sender
 	if most := now.limits.RequestsPerSecond; most > 0 {
-		if g.client != g.peer {
-			owner = s.data.clients.Get(g.client)
+		if g.sender != g.peer {
+			owner = s.data.clients.Get(g.sender)
 		}
 		if !owner.Allow() {
 			return problem.RateLimited.Because("more than %d requests a second from your address", most)
@@ -272,7 +280,7 @@ func (g *mirrorGuest) Judge(name string) error {
 	if !g.token.Reads.AllowIn(registry.KindResponse, in, name) {
 		return problem.Forbidden.Because("the rules of token %s do not allow %s/%.200s", g.token.Name, in, name)
 	}
-	s.readers.Note(readers.Client{Address: g.client, Token: g.ClientToken(), Way: viaMirror}, registry.Key{Registry: in, Name: name})
+	s.readers.Note(readers.Client{Address: g.sender, Token: g.ClientToken(), Way: viaMirror}, registry.Key{Registry: in, Name: name})
 	if registry.Deniers(s.reader.filters(), registry.Key{Registry: in, Name: name}) == nil {
 		return nil
 	}
@@ -336,7 +344,7 @@ func (g *mirrorGuest) Hold(end func()) (release func(), err error) {
 }
 
 func (g *mirrorGuest) Invalidate(mode registry.Mode, selectors []registry.Selector) error {
-	by := g.client.String()
+	by := g.sender.String()
 	if name := g.ClientToken(); name != "" {
 		by = "token " + name + " from " + by
 	}
@@ -381,7 +389,7 @@ func (g *mirrorGuest) Audit(what, request string, status int) {
 		of.Tag, of.Prefix = harmless(of.Tag), harmless(of.Prefix)
 	}
 	agent, _ := g.Header(fasthttp.HeaderUserAgent)
-	e.What, e.From, e.Via, e.Name = what, g.client.String(), viaMirror, g.control.registry
+	e.What, e.From, e.Via, e.Name = what, g.sender.String(), viaMirror, g.control.registry
 	e.Request, e.Agent, e.Status = harmless(request), harmless(strings.Clone(agent)), status
 	s.deps.Audit(*e)
 }

@@ -174,15 +174,15 @@ func (c *call) ClientIP() netip.Addr {
 	}
 	c.client = peerAddr(c.ctx)
 	if c.live.trusts(c.client) {
-		c.client = c.live.behind(c.client, c.ctx.Request.Header.PeekAll(fasthttp.HeaderXForwardedFor))
+		c.client, _ = c.live.behind(c.client, c.ctx.Request.Header.PeekAll(fasthttp.HeaderXForwardedFor))
 	}
 	return c.client
 }
 
 // behind returns the client of a trusted proxy, by the lines of X-Forwarded-For. They
-// count as one list. The nearest proxy has written the end of it.
-func (l *live) behind(client netip.Addr, lines [][]byte) netip.Addr {
-	for _, line := range slices.Backward(lines) {
+// count as one list. The nearest proxy has written the end of it. isFirstHop says that the list begins with the client.
+func (l *live) behind(client netip.Addr, lines [][]byte) (_ netip.Addr, isFirstHop bool) {
+	for i, line := range slices.Backward(lines) {
 		for rest := line; len(rest) > 0; {
 			last := rest
 			if i := bytes.LastIndexByte(rest, ','); i >= 0 {
@@ -192,14 +192,15 @@ func (l *live) behind(client netip.Addr, lines [][]byte) netip.Addr {
 			}
 			addr, ok := forwardedAddr(asString(bytes.TrimSpace(last)))
 			if !ok {
-				return client
+				return client, false
 			}
-			if client = addr; !l.trusts(addr) {
-				return client
+			client, isFirstHop = addr, i == 0 && len(rest) == 0
+			if !l.trusts(addr) {
+				return client, isFirstHop
 			}
 		}
 	}
-	return client
+	return client, isFirstHop
 }
 
 // forwardedAddr reads an address from X-Forwarded-For. Some proxies add a port.

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -16,11 +17,13 @@ type Audience string
 
 // These are the audiences.
 const (
-	ForAll       Audience = "all"       // it is shareable: it has a lifetime, and none of private, no-store and no-cache
-	ForOutsiders Audience = "outsiders" // the origin has given the same to an outsider's address, and so anybody may have it
-	ForAddress   Audience = "address"   // only the clients with the address for which it was made
-	// ForAddressSoFar is ForAddress for content of which the origin has not yet said whether an outsider gets it.
-	ForAddressSoFar Audience = "untried"
+	// ForAll is a response that is shareable: it has a lifetime, and none of private, no-store and no-cache. So is
+	// one whose name belongs to a client's credential, since its holder has had it.
+	ForAll Audience = "all"
+	// ForAnybody is a response that the origin has given to an address without rights, such as the stranger's.
+	ForAnybody Audience = "outsiders"
+	// ForAddress is only for the clients with the address for which it was made. Those that name none count as one.
+	ForAddress Audience = "address"
 	// ForOneRequest is a response that forbids its reuse, and so may be a ticket. It is only compared with the next one for its address.
 	ForOneRequest Audience = "request"
 	// ForRevalidation is a web site's response that is not shareable. It only lets the origin answer the next visitor with 304.
@@ -28,9 +31,7 @@ const (
 )
 
 // GoesByAddress reports whether each address has a response of its own.
-func (a Audience) GoesByAddress() bool {
-	return a == ForAddress || a == ForAddressSoFar || a == ForOneRequest
-}
+func (a Audience) GoesByAddress() bool { return a == ForAddress || a == ForOneRequest }
 
 // IsNobody reports whether no client gets the response unless the origin has just confirmed it.
 func (a Audience) IsNobody() bool { return a == ForOneRequest || a == ForRevalidation }
@@ -38,19 +39,54 @@ func (a Audience) IsNobody() bool { return a == ForOneRequest || a == ForRevalid
 // AudienceOf returns what [MarkAudience] has noted of a record.
 func AudienceOf(rec *registry.Record) Audience {
 	audience, _ := rec.Metadata.Get(audienceKey)
+	if audience == "untried" { // as release 0.9 has stored content
+		return ForAddress
+	}
 	return Audience(audience)
 }
 
-// addressesLine begins the line of Vary with which a record tells the nodes of 0.8 that it goes by address. No client gets that line.
+// addressesLine begins the line of Vary with which a record says that it was made for an address that a header has named. No client gets that line.
 const addressesLine = "Edgecache-Address, "
 
 // MarkAudience notes in the header for [Options.NewRecord] who may get the response to a request, and for which [Selection] that was made.
 func (o *Options) MarkAudience(header http.Header, a Audience, request Fields) {
 	header[audienceKey] = []string{string(a)}
-	MarkSelection(header, SelectionOf(o.SelectedBy(header["Vary"], a), request))
-	if named := o.AddressesIn(request); a.GoesByAddress() && named != nil {
+	selection := SelectionOf(o.SelectedBy(header["Vary"], a), request)
+	MarkSelection(header, selection)
+	if !a.GoesByAddress() {
+		return
+	}
+	if address := o.addressIn(request); address != selection {
+		header[addressKey] = []string{address.text()}
+	}
+	if named := o.AddressesIn(request); named != nil {
 		header["Vary"] = append(slices.Clip(header["Vary"]), addressesLine+strings.Join(named, ", "))
 	}
+}
+
+// IsAddressed is [Head.Addressed] of a record, which may be nil.
+func IsAddressed(rec *registry.Record) bool {
+	if rec == nil {
+		return false
+	}
+	vary, _ := rec.Metadata.Get("Vary")
+	return strings.Contains(vary, addressesLine)
+}
+
+// addressKey has the digest of the address alone, if a record's selection covers further headers.
+const addressKey = ":address"
+
+// addressIn returns the selection that a request has by its address alone.
+func (o *Options) addressIn(request Fields) Selection {
+	return SelectionOf(o.SelectedBy(nil, ForAddress), request)
+}
+
+// addressOf returns the text of [Options.addressIn] for the request that has fetched a record.
+func addressOf(rec *registry.Record) string {
+	if text, marked := rec.Metadata.Get(addressKey); marked {
+		return text
+	}
+	return cmp.Or(SelectionText(rec), Selection{}.text())
 }
 
 // SelectedBy returns the headers that keep the clients of a response apart, and which names lack.
@@ -67,56 +103,11 @@ func (o *Options) SelectedBy(vary []string, a Audience) []string {
 	return slices.Compact(names)
 }
 
-// addressHeaders are those in which proxies name their client. They are sorted.
-var addressHeaders = strings.Fields("Cf-Connecting-Ip Cf-Connecting-Ipv6 Cf-Pseudo-Ipv4 Client-Ip Cloudfront-Viewer-Address Do-Connecting-Ip " +
-	"Fastly-Client-Ip Fastly-Temp-Xff Fly-Client-Ip Forwarded Incap-Client-Ip True-Client-Ip X-Appengine-User-Ip X-Azure-Clientip X-Azure-Socketip " +
-	"X-Client-Ip X-Cluster-Client-Ip X-Envoy-External-Address X-Envoy-Internal X-Forwarded-Client-Ip X-Forwarded-For X-Nf-Client-Connection-Ip " +
-	"X-Original-Forwarded-For X-Real-Ip X-Vercel-Forwarded-For")
-
-func isAddressName(name string) bool {
-	_, found := slices.BinarySearch(addressHeaders, name)
-	return found
-}
-
-// forwardsAddress reports whether the operator has said that the origin does not answer by the address in a header.
-// Options.Forward cannot name Forwarded, which also chooses links, so X-Forwarded-For stands for it.
-func (o *Options) forwardsAddress(name string) bool {
-	if name == "Forwarded" {
-		name = "X-Forwarded-For"
-	}
-	return slices.Contains(o.Forward, name)
-}
-
-// AddressesIn returns the names of the headers in which a request names its client's address, apart from those in Options.Forward.
-func (o *Options) AddressesIn(request Fields) (names []string) {
-	for _, f := range request {
-		if isAddressName(f.Name) && !o.forwardsAddress(f.Name) && !slices.Contains(names, f.Name) {
-			names = append(names, f.Name)
-		}
-	}
-	return names
-}
-
-// AsOutsiders returns a copy with [StrangersAddress] in place of the client's. To leave a header out would not
-// do, because the origin then falls back on the node's address, which it may trust.
-func (h Fields) AsOutsiders() Fields {
-	outsiders := make(Fields, 0, len(h))
-	for _, f := range h {
-		switch {
-		case f.Name == "X-Envoy-Internal":
-			continue
-		case f.Name == "Forwarded":
-			f.Value = addressPair.ReplaceAllString(f.Value, "$1="+StrangersAddress)
-		case isAddressName(f.Name):
-			f.Value = StrangersAddress
-		}
-		outsiders = append(outsiders, f)
-	}
-	return outsiders
-}
-
-// withoutHarmless returns the fields of a request that is asked again for no client. It changes h.
-func (o *Options) withoutHarmless(h Fields) Fields {
-	keepsAddress := !o.HasStranger() // a fetch for a site adds the stranger's
-	return slices.DeleteFunc(h, func(f Field) bool { return o.RoleOf(f) == RoleHarmless && !(keepsAddress && isAddressName(f.Name)) }).AsOutsiders()
+// HasHolder reports whether a request has a credential that only its holder can show, from whichever address. A handler's
+// login is that of all its clients, and so may a cookie be, such as that of a consent banner.
+func (o *Options) HasHolder(request Fields) bool {
+	return slices.ContainsFunc(request, func(f Field) bool {
+		_, header := MarkOf(f)
+		return o.RoleOf(f) == RoleCredential && header.Name != "Cookie" && !request.Marked(MarkLogin, f.Name)
+	})
 }

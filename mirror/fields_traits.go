@@ -17,6 +17,7 @@ const (
 	traitForwarded
 	traitAmbiguous
 	traitOfLinks
+	traitClaimsAddress
 )
 
 type usualName struct {
@@ -70,6 +71,9 @@ func findTraits(name string, wanted traits) (found traits) {
 	}
 	if wanted&traitOfLinks != 0 && ofLinks[name] {
 		found |= traitOfLinks
+	}
+	if wanted&traitClaimsAddress != 0 && claimsAddress(name) {
+		found |= traitClaimsAddress
 	}
 	return found
 }

@@ -21,15 +21,15 @@ type ImplicitPurge struct {
 	Redirects bool `json:"redirects,omitempty"`
 	Moved     bool `json:"moved,omitempty"` // see [Moved]
 	SameFile  bool `json:"same_file,omitempty"`
-	Forbids   bool `json:"forbids,omitempty"` // the status is 403, as for a rule about addresses
+	// HasAddress says that the address of the refused client is known, so that the responses of other addresses stay.
+	// The disk has no address.
+	HasAddress bool `json:"-"`
 }
 
 // ImplicitPurgeOf returns what a record says.
 func ImplicitPurgeOf(rec *registry.Record) ImplicitPurge {
 	sameFile, away := rec.Metadata.Get(awayKey)
-	refused, _ := rec.Metadata.Get(refusedKey)
-	return ImplicitPurge{Redirects: redirects(rec), Moved: away && Status(rec) == 0, SameFile: sameFile == "true",
-		Forbids: Status(rec) == http.StatusForbidden || refused == "403"}
+	return ImplicitPurge{Redirects: redirects(rec), Moved: away && Status(rec) == 0, SameFile: sameFile == "true", HasAddress: true}
 }
 
 // Answer returns what the origin has said, as far as that matters for the responses to other requests of the same kind.
@@ -97,7 +97,7 @@ func HitForPassOf(name string, why Reason, status int) *registry.Record {
 	if IsRefusal(status) { // it may be for one client, and the next one's content must be stored
 		marker.Wishes.TTL = 0
 	}
-	if why == ReasonPrivate && (IsRefusal(status) || IsRedirect(status)) || why == ReasonStatus && status == http.StatusForbidden {
+	if why == ReasonPrivate && (IsRefusal(status) || IsRedirect(status)) {
 		marker.Metadata = registry.MetadataOf(map[string]string{whyKey: string(why), refusedKey: strconv.Itoa(status)})
 	}
 	return marker
@@ -161,6 +161,15 @@ func ImplicitPurgeScope(key registry.Key) registry.Selector {
 		}
 	}
 	return registry.Selector{Key: registry.Key{Registry: key.Registry}, Prefix: target + "#"}
+}
+
+// ImplicitPurgeScopeOf is [ImplicitPurgeScope] for the record that is ended, which may be nil. The record of one address
+// goes alone, because the other addresses keep theirs.
+func ImplicitPurgeScopeOf(key registry.Key, rec *registry.Record) registry.Selector {
+	if IsAddressed(rec) {
+		return registry.Selector{Key: key}
+	}
+	return ImplicitPurgeScope(key)
 }
 
 // Describe returns the headers of the request that has a name, for [Options.NamesOf] on a

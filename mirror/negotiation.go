@@ -142,10 +142,14 @@ func (n *Negotiation) Visit(spelling string, lookUp func(name string) *registry.
 	if n.hides {
 		name, former = n.complete(o, []byte(spelling)), n.complete(o.formerly(), []byte(spelling))
 	}
-	if rec := lookUp(name); rec != nil {
-		if unkeyed := o.Head(rec).Unkeyed; len(unkeyed) > 0 {
-			lookUp(n.complete(o, AppendSelection([]byte(spelling), SelectionOf(unkeyed, n.ticket.fields))))
-		}
+	var unkeyed []string
+	if rec := lookUp(name); rec != nil && Status(rec) != 0 {
+		unkeyed = o.Head(rec).Unkeyed
+	} else if !o.Website && o.AddressesIn(n.ticket.fields) != nil { // the first address may have lost its response
+		unkeyed = o.SelectedBy(nil, ForAddress)
+	}
+	if len(unkeyed) > 0 {
+		lookUp(n.complete(o, AppendSelection([]byte(spelling), SelectionOf(unkeyed, n.ticket.fields))))
 	}
 	if former != name {
 		lookUp(former)
@@ -303,14 +307,17 @@ func (n *Negotiation) IsForOtherTenant(rec *registry.Record) bool {
 	return h.Selection != Selection{} && slices.ContainsFunc(h.Unkeyed, mayNameTenant)
 }
 
-// IsForInsiders reports whether a record is content for another address, which the origin is known not to give to everybody.
-func (n *Negotiation) IsForInsiders(rec *registry.Record) bool {
-	if !n.IsForOthers(rec) {
+// IsForOtherAddress reports whether a record stays with its address, and that is not the request's.
+func (n *Negotiation) IsForOtherAddress(rec *registry.Record) bool {
+	if n.ticket == nil || !AudienceOf(rec).GoesByAddress() {
 		return false
 	}
-	o := n.naming
-	h := o.Head(rec)
-	return h.Audience == ForAddress && o.ContentOfName(rec.Key.Name) != ContentNone && o.unkeyed(h.Values("Vary")) == nil
+	return addressOf(rec) != n.naming.addressIn(n.ticket.fields).text()
+}
+
+// HasStranger reports whether the stranger may check what the origin has answered to the request. It has no credential.
+func (n *Negotiation) HasStranger() bool {
+	return n.ticket != nil && n.naming.HasStranger() && !IsPrivate(n.name)
 }
 
 // Respelled returns the name of the request with the Accept of another name, and a copy of base

@@ -54,6 +54,9 @@ type Options struct {
 	// FetchAsStranger keeps for an outage what a stranger gets of a web site, see [Options.HasStranger].
 	FetchAsStranger bool `yaml:"fetch_as_stranger,omitempty"`
 
+	StrangerAddress string `yaml:"stranger_address,omitempty"` // see [Options.AddressOfStranger]
+	UnknownAddress  string `yaml:"unknown_address,omitempty"`  // see [Options.AddressOfUnknown]
+
 	// A read goes to the origin without its cookies if none of them counts, see [Options.IgnoresCookies].
 	IgnoreCookies  registry.Strings `yaml:"ignore_cookies,omitempty"`  // globs of the names that do not count
 	SessionCookies registry.Strings `yaml:"session_cookies,omitempty"` // globs of the only ones that do; empty: all others
@@ -257,7 +260,7 @@ func (o Options) Validate() error {
 	for _, name := range o.Forward {
 		errs = append(errs, o.checkHeader("forward", name))
 	}
-	errs = append(errs, o.checkIdentityHeaders())
+	errs = append(errs, o.checkIdentityHeaders(), o.checkStandIns())
 	if _, fixed := o.configured("Host"); fixed && o.PreserveHost {
 		errs = append(errs, errors.New("preserve_host: it sends the client's Host, and headers would replace that; no Host in headers expected, or preserve_host: false, since a profile may turn it on"))
 	}

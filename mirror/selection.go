@@ -36,6 +36,8 @@ func SelectionOf(unkeyed []string, h Fields) Selection {
 	return Selection(sum[:])
 }
 
+func (s Selection) text() string { return hex.EncodeToString(s[:]) }
+
 // AppendSelection makes a name that of the response for one selection.
 func AppendSelection(name []byte, s Selection) []byte {
 	return hex.AppendEncode(append(appendSeparator(name), selectionKey+"="...), s[:])
@@ -53,7 +55,7 @@ func UpToSelection(name string) string {
 // MarkSelection notes in the header for [Options.NewRecord] for which selection the response was made.
 func MarkSelection(header http.Header, s Selection) {
 	if s != (Selection{}) {
-		header[selectionKey] = []string{hex.EncodeToString(s[:])}
+		header[selectionKey] = []string{s.text()}
 	}
 }
 

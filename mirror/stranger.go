@@ -3,7 +3,6 @@ package mirror
 import (
 	"context"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -17,10 +16,6 @@ import (
 //
 // The stranger's request has a [Mark], so its name is one that no client asks for.
 
-// StrangersAddress counts as public and is nobody's: it lies in the network of AS112 (RFC 7534). Some
-// libraries take the addresses for documentation as private ones.
-const StrangersAddress = "192.175.48.200"
-
 // StrangersAccept is no part of the name, so that a URL has one copy for all browsers.
 const StrangersAccept = "text/html,application/xhtml+xml,*/*;q=0.8"
 
@@ -32,11 +27,7 @@ const markStranger, markGuide Mark = "stranger", "guide"
 var ofLinks = setOf("Host X-Forwarded-Host X-Forwarded-Port X-Forwarded-Prefix X-Forwarded-Proto X-Forwarded-Scheme X-Forwarded-Ssl",
 	"Cf-Visitor Cloudfront-Forwarded-Proto Front-End-Https X-Host X-Original-Host X-Scheme X-Script-Name X-Url-Scheme")
 
-var (
-	ofStranger = Fields{markStranger.On(Field{}), {Name: "Accept-Encoding", Value: "gzip"}, {Name: "User-Agent", Value: "Mozilla/5.0 (compatible; edgecache)"},
-		{Name: "X-Forwarded-For", Value: StrangersAddress}, {Name: "X-Real-Ip", Value: StrangersAddress}}
-	addressPair = regexp.MustCompile(`(?i)\b(for|by)=[^,;]*`)
-)
+var ofStranger = Fields{markStranger.On(Field{}), {Name: "Accept-Encoding", Value: "gzip"}, {Name: "User-Agent", Value: "Mozilla/5.0 (compatible; edgecache)"}}
 
 // HasStranger reports whether the mirror keeps a stranger's copies. Whom the origin trusts is no stranger.
 func (o *Options) HasStranger() bool {
@@ -46,6 +37,7 @@ func (o *Options) HasStranger() bool {
 // AppendStranger appends the headers with which a stranger asks for the URL of a visitor's request. ok is false if a handler
 // or a header in Options.Vary chooses the response, so that the stranger might get that of another tenant.
 func (o *Options) AppendStranger(dst, visitor Fields) (_ Fields, ok bool) {
+	address := o.AddressOfStranger()
 	for _, f := range visitor {
 		switch {
 		case IsOfLinks(f.Name):
@@ -53,10 +45,11 @@ func (o *Options) AppendStranger(dst, visitor Fields) (_ Fields, ok bool) {
 		case !IsHeader(f), slices.Contains(o.Vary, f.Name) && !strings.HasPrefix(f.Name, "Accept"):
 			return dst, false
 		case f.Name == "Forwarded" && !hasOnlyAddresses(f.Value):
-			dst = append(dst, Field{Name: f.Name, Value: addressPair.ReplaceAllString(f.Value, "$1="+StrangersAddress)})
+			dst = append(dst, Field{Name: f.Name, Value: withForwardedClient(f.Value, address)})
 		}
 	}
-	return append(dst, ofStranger...), true
+	dst = append(dst, ofStranger...)
+	return append(dst, Field{Name: "X-Forwarded-For", Value: address}, Field{Name: "X-Real-Ip", Value: address}), true
 }
 
 // Strangers returns the stranger's name for a visitor's URL, and a copy of base with a ticket that brings it an
@@ -77,6 +70,11 @@ func (n *Negotiation) Strangers(base context.Context, e Command) (_ context.Cont
 	ctx, strangers := o.NewTicket(base, name, append(fields, e.Field()))
 	strangers.Target, strangers.back = t.Target, nil
 	return ctx, name, true
+}
+
+// withoutHarmless returns the fields with which the stranger checks a refusal. The fetch adds its address. It changes h.
+func (o *Options) withoutHarmless(h Fields) Fields {
+	return slices.DeleteFunc(h, func(f Field) bool { return o.RoleOf(f) == RoleHarmless }).WithClient(o.AddressOfStranger())
 }
 
 // FitOfStrangers compares a visitor's request with that of the stranger, who asks for HTML and names no language.
@@ -120,7 +118,7 @@ func (h Fields) OfVisitor() Fields {
 	return append(slices.DeleteFunc(slices.Clone(h), func(f Field) bool { return !IsHeader(f) }), Field{Name: "Accept", Value: StrangersAccept})
 }
 
-// MayCarryAddress reports whether a header can be given [StrangersAddress] without changing what is asked for.
+// MayCarryAddress reports whether a header can be given the stranger's address without changing what is asked for.
 func MayCarryAddress(name string) bool {
 	return !ofLinks[name] && !isHandled(name) && !IsCredential(name) && !strings.HasSuffix(name, "-Host") && !strings.HasSuffix(name, "-Server")
 }

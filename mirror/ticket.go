@@ -21,9 +21,7 @@ type Ticket struct {
 	Purpose Purpose  // it stays on this node
 	Visit   Visit    // so does this
 	Implied *Implied // and this; nil: the origin must be asked
-	// BesideProxies says that the node trusts proxies, so other clients may name an address even if this one does not.
-	BesideProxies bool
-	Target        string // the client's, if the name has another: [Abbreviated], without its ns, or by digest
+	Target  string   // the client's, if the name has another: [Abbreviated], without its ns, or by digest
 
 	name    string
 	from    string // the provenance of the port that has let the client in

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/edgecache/edgecache/mirror/variant"
@@ -47,13 +46,28 @@ func IsForwarded(name string) bool {
 }
 
 // WithoutForged removes the headers that a web site must not believe: those with an ambiguous name, and those
-// of proxies unless a trusted one has sent the request.
+// of proxies unless a trusted one has sent the request. The addresses stay, which [Fields.WithClient] must have
+// replaced. So does the scheme: it is a part of the name, so a false one harms only its sender.
 func (h Fields) WithoutForged(fromProxy bool) Fields {
 	forged := traitAmbiguous
 	if !fromProxy {
 		forged |= traitForwarded
 	}
-	return slices.DeleteFunc(h, func(f Field) bool { return traitsOf(f.Name, forged) != 0 })
+	kept := h[:0]
+	for _, f := range h {
+		switch {
+		case traitsOf(f.Name, forged) == 0:
+		case f.Name == "Forwarded":
+			f.Value = withoutForwardedHost(f.Value)
+			if f.Value == "" {
+				continue
+			}
+		case f.Name != "X-Forwarded-Proto" && !isAddressName(f.Name):
+			continue
+		}
+		kept = append(kept, f)
+	}
+	return kept
 }
 
 // isAmbiguous reports whether an application could take a header for another. To CGI, PHP and WSGI,

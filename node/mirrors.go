@@ -63,7 +63,7 @@ func (n *Node) mirrorSetups(cfg *config.Config, opened sources) (setups []server
 	handlers := func() []web.Named { return n.handlers(plan) }
 	for _, o := range cfg.MirrorPorts {
 		s := server.Setup{Options: o, Leaf: cfg.IsLeaf(), LogsAccess: cfg.Log.Access, Uncached: n.patterns.try, Handlers: handlers, Mirror: n.mirrors.server,
-			Backend: o.IsBackend(), TrustsProxies: len(cfg.HTTP.TrustedProxies) > 0, Prefixes: n.prefixesOf}
+			Backend: o.IsBackend(), Prefixes: n.prefixesOf}
 		if origin, ok := opened[o.Name].Adapter.(*upstream.Source); ok {
 			s.Upstream, s.Shared = origin, n.shared(opened, o.Name)
 			if origin.Naming().Service != nil {

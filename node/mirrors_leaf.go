@@ -73,6 +73,8 @@ type inheritedMirror struct {
 	ContainerRegistry bool            `json:",omitempty"`
 	Website           bool            `json:",omitempty"`
 	FetchAsStranger   bool            `json:",omitempty"`
+	StrangerAddress   string          `json:",omitempty"`
+	UnknownAddress    string          `json:",omitempty"`
 	Authenticates     bool            `json:"Lends,omitempty"` // only of a web site, or with Contents
 	IgnoreCookies     []string        `json:",omitempty"`
 	SessionCookies    []string        `json:",omitempty"`
@@ -94,6 +96,7 @@ func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 	o.Website, o.ParentAuthenticates, o.IgnoreCookies, o.SessionCookies = in.Website, in.Authenticates, in.IgnoreCookies, in.SessionCookies
 	o.FetchAsStranger, o.PlainSecrets = in.FetchAsStranger, !in.HidesSecrets
 	o.ParentSeparates = in.Separate
+	o.StrangerAddress, o.UnknownAddress = in.StrangerAddress, in.UnknownAddress
 	if in.Private {
 		o.Credentials = mirror.CredentialsPrivate
 	}
@@ -107,6 +110,7 @@ func inheritedFrom(o *mirror.Options) inheritedMirror {
 		Address: o.Address, ServerNames: o.Names(), PreserveHost: o.PreserveHost, Naming: 3, IdentityHeaders: o.IdentityHeaders,
 		Private: o.Credentials == mirror.CredentialsPrivate, Separate: o.Credentials == mirror.CredentialsSeparate, StorePrivate: o.StorePrivate, IgnorePrivate: o.IgnorePrivate,
 		ContainerRegistry: o.ContainerRegistry, MaxBody: int64(o.MaxBody), Contents: o.Contents, FetchAsStranger: o.FetchAsStranger,
+		StrangerAddress: o.StrangerAddress, UnknownAddress: o.UnknownAddress,
 		Website: o.Website, Authenticates: (o.Website || len(o.Contents) > 0) && o.Authenticates(), IgnoreCookies: o.IgnoreCookies, SessionCookies: o.SessionCookies}
 }
 

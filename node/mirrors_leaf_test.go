@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/node/config"
 )
 
@@ -293,7 +294,7 @@ mirrors: [{name: %s, listen: "127.0.0.1:0"}]
 		return leaf
 	}
 	open := leafOf("open")
-	open.mustAnswer(t, "200 http 127.0.0.1", "GET /a", "Sec-Fetch-Site", "cross-site", "Cookie", "_ga=1", "X-Forwarded-Proto", "https")
+	open.mustAnswer(t, "200 https "+mirror.DefaultUnknownAddress, "GET /a", "Sec-Fetch-Site", "cross-site", "Cookie", "_ga=1", "X-Forwarded-Proto", "https", "X-Forwarded-For", "10.0.0.11")
 	open.mustAnswer(t, "502 temporarily unavailable", "GET /a", "Cookie", "user=ann")
 	leafOf("lent").mustAnswer(t, "403 http.cors", "GET /a", "Sec-Fetch-Site", "cross-site")
 }

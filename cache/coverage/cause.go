@@ -107,7 +107,7 @@ var texts = map[Cause]string{
 	"status":      "a response with this status is not stored",
 	"stream":      "the response is a stream",
 	"size":        "the response is too large, or has too many tags",
-	"doubt":       "the origin sent a page of HTML, an empty body, another media type or a 400 in place of the content",
+	"doubt":       "the origin sent a page of HTML, an empty body or another media type in place of the content, or a status such as 400",
 	"foreign":     "the entry is from before a change of the origin",
 	"parent":      "the leaf had no entry, and got no answer by way of a parent",
 	"filter":      "a filter sends the client to other instances than those that the entries are from",

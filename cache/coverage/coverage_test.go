@@ -132,7 +132,7 @@ func TestANewAddressIsNamedAsTheCause(t *testing.T) {
 		headers := traffic.InternHeaders(traffic.AppendHeader(nil, "X-Forwarded-For", fmt.Sprint("10.0.0.", i)))
 		reads[i].Details, reads[i].Headers = &traffic.Details{Content: 1}, headers
 	}
-	if got := forecast(reads).Groups[0]; got.Cause != "changing_address" || got.Remedy != coverage.Remedy(traffic.Forward) {
+	if got := forecast(reads).Groups[0]; got.Cause != "changing_address" || got.Remedy != "" {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -73,7 +73,7 @@ func (o *Outage) settingsFor(k *Key, cause Cause) traffic.Settings {
 		return ifRecurs(t.same, traffic.Memory)
 	case changingQuery:
 		return ifRecurs(t.contentOfPath, traffic.DropParameters)
-	case changingHeader, changingAddress:
+	case changingHeader: // for an address, the mirror gives the advice, since it sees whom the origin refuses
 		return ifRecurs(t.contentOfURL, traffic.Forward)
 	case noTTL:
 		ttl := traffic.MirrorTTL

@@ -96,7 +96,7 @@ func (r *trial) run(c client, s stage, host string) result {
 		r.t.Errorf("%s cannot run: %v", c.program, err)
 		return res
 	}
-	if r.job.balanced {
+	if r.job.balancer != noBalancer {
 		balancer := httptest.NewServer(r.balancerTo(host, s))
 		defer balancer.Close()
 		host = balancer.Listener.Addr().String()
@@ -130,7 +130,7 @@ func (r *trial) run(c client, s stage, host string) result {
 // balancerTo returns a load balancer, which names its client in X-Forwarded-For.
 func (r *trial) balancerTo(host string, s stage) *httputil.ReverseProxy {
 	address := insiderByVPN
-	if s.isOutage() {
+	if s.isOutage() && r.job.balancer == newAddresses {
 		address = fmt.Sprint("10.0.1.", r.round/roundsOfOutage)
 	}
 	return &httputil.ReverseProxy{

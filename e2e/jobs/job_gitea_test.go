@@ -28,9 +28,6 @@ func giteaJobs(g *gitea) (all []job) {
 			case "gitea-api":
 				// An API may hand out a secret to each caller, so only its operator can say that it does not.
 				j.flags = []string{"--set", "registries.origin.ignore_private=true"}
-			case "gitea-go-node-login", "gitea-go-own-login":
-				// Go's proxy with TLS names the client, so a node asks as an outsider too, for three lists and six files.
-				j.extraCalls = 9
 			case "gitea-maven-own-login":
 				// Maven asks for the list, three POMs and three jars without its login first. nginx refuses every
 				// such request itself, and so would also refuse a public package. A node asks once for each URL.

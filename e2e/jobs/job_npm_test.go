@@ -19,8 +19,11 @@ func npmJobs() []job {
 		nginx: nginxSetup{immutable: `\.tgz$`, links: true}, stored: formerReleases}
 	withoutTTL := j.variant("npm-without-ttl", func(j *job) { j.size, j.asPrinted, j.stored = small, true, nil })
 	return []job{j, withoutTTL,
-		// A node asks whether an outsider gets each of two lists and two packages. nginx would also share those of the office.
-		withoutTTL.variant("npm-balancer", func(j *job) { j.balanced, j.extraCalls = true, 4 }),
+		withoutTTL.variant("npm-balancer", func(j *job) { j.balancer = oneAddress }),
+		// Without the setting, a new address gets nothing in an outage. nginx would also share the packages of the office.
+		withoutTTL.variant("npm-balancer-forward", func(j *job) {
+			j.balancer, j.flags = newAddresses, []string{"--set", `registries.origin.forward=["Accept*", "Content-*", Date, X-Forwarded-For]`}
+		}),
 		j.variant("npm-shared-cookie", func(j *job) { j.size, j.route, j.serve, j.stored = small, byPrefix, behindCDN, since05 }),
 		j.variant("npm-min-age", func(j *job) {
 			j.size, j.handler, j.publish, j.stored = small, "npm-min-age", publishYoungNpm, nil

@@ -37,8 +37,7 @@ type job struct {
 	// asPrinted gives the node the manual's command without a TTL. So nginx has
 	// none either, and both must show a write at once.
 	asPrinted bool
-	// balanced puts a trusted load balancer before the cache. Builds have one address while the origin works, and a new one in each outage.
-	balanced bool
+	balancer  balancer
 
 	// shows reports whether a text is right for a read. nil: it must have [job.answer].
 	shows func(text, read string, version int, at stage) bool
@@ -74,6 +73,15 @@ const (
 	nobody holder = iota
 	theNode
 	eachClient
+)
+
+// A balancer says whether a trusted load balancer stands before the cache, and which addresses its builds have.
+type balancer int
+
+const (
+	noBalancer balancer = iota
+	oneAddress
+	newAddresses // one while the origin works, and a new one in each outage
 )
 
 // A route is how a client chooses its mirror. With all but the first, two mirrors share the port.

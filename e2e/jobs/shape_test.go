@@ -253,7 +253,7 @@ func (s *site) configure(n *node) {
 		allow("ci", clientToken, "read")
 	}
 	proxies := ""
-	if j.application != nil || j.balanced {
+	if j.application != nil || j.balancer != noBalancer {
 		proxies = fmt.Sprintf(", trusted_proxies: [%s/32]", trustedProxy)
 	}
 	n.Configure(config + fmt.Sprintf("http: {listen: %q, drain: 0s, tokens: [%s]%s}\n", n.Data, strings.Join(tokens, ", "), proxies))

@@ -138,7 +138,7 @@ func startPrivateSite(r *twinRun, visited *sync.Map, front *atomic.Value) {
 			body, _ = front.Load().(string)
 		}
 		status, _ := strconv.Atoi(statuses[name])
-		if req.Header.Get("X-Forwarded-For") == mirror.StrangersAddress {
+		if req.Header.Get("X-Forwarded-For") == mirror.DefaultStrangerAddress {
 			visited.Store(name, statuses[name])
 		}
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

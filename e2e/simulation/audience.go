@@ -23,14 +23,18 @@ const (
 	nodeAddress     = "10.0.0.2" // the origin sees it if a request names no client, and takes it for the office's
 	officeAddress   = "10.0.0.11"
 	homeAddress     = "203.0.113.1"
+	forgerAddress   = "203.0.113.2"  // it claims to be the office
 	branchAddress   = "198.51.100.7" // it belongs to the office, although it is not private
 )
 
-func (c client) isStranger() bool { return c.address == mirror.StrangersAddress }
+func (c client) isStranger() bool { return c.address == mirror.DefaultStrangerAddress }
 
 func (c client) String() string {
-	if c.isStranger() {
+	switch c.address {
+	case mirror.DefaultStrangerAddress:
 		c.address = "the stranger"
+	case mirror.DefaultUnknownAddress:
+		c.address = "an unknown client"
 	}
 	return strings.Join(strings.Fields(fmt.Sprintln(c.address, c.tenant, c.cookie, c.token)), " ")
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/edgecache/edgecache/mirror"
 )
 
 // This is the model of who gets what: an outage may make an answer old, but it never changes who gets that
@@ -14,9 +16,11 @@ import (
 type deployment struct {
 	profile     string
 	ttl         time.Duration
-	anyAddress  bool // forward names X-Forwarded-For
-	credentials bool // credentials is private
-	logsIn      bool // the node has a token for the origin
+	grace       time.Duration // stale_while_revalidate
+	unlisted    bool          // http.trusted_proxies lacks the balancer
+	anyAddress  bool          // forward names X-Forwarded-For
+	credentials bool          // credentials is private
+	logsIn      bool          // the node has a token for the origin
 }
 
 func (d deployment) isSite() bool { return d.profile == "site" }
@@ -25,6 +29,18 @@ func (d deployment) hasPackages() bool { return d.profile == "npm" || d.profile 
 
 // hasCredential reports whether a client has one of its own.
 func (d deployment) hasCredential(c client) bool { return c.cookie+c.token != "" && !d.logsIn }
+
+// seen returns a client as the origin must see it. A balancer that is not listed has the office's address, and
+// anybody could make up its word. So its clients are all one, who has no rights.
+func (d deployment) seen(c client) client {
+	if d.unlisted {
+		c.address = mirror.DefaultUnknownAddress
+	}
+	return c
+}
+
+// hasHolder reports whether a client's entries follow its credential to any address. Many clients may have one cookie.
+func (d deployment) hasHolder(c client) bool { return c.token != "" && !d.logsIn }
 
 // The evidence is what the model knows of a resource.
 type evidence struct {
@@ -66,13 +82,13 @@ func (r *resource) maxAge() time.Duration {
 	return age
 }
 
-// mayHaveClosed reports whether a node has seen a refusal of which it cannot know that it spares the office.
-func (r *resource) mayHaveClosed() bool {
-	return r.editions[0].audience == theOffice && slices.ContainsFunc(r.sent, func(s sending) bool { return s.Refused && !s.to.isStranger() })
-}
-
 func (d deployment) isShareable(r *resource) bool {
 	return max(r.maxAge(), d.ttl) > 0 && !r.says("private", "no-store", "no-cache")
+}
+
+// goesByAddress reports whether each address has its own entry of what a client gets, unless Vary says so anyway.
+func (d deployment) goesByAddress(r *resource, c client) bool {
+	return !d.isShareable(r) && !d.anyAddress && !d.hasHolder(c)
 }
 
 // lifetime returns how long a response may be reused while the origin works.
@@ -91,7 +107,7 @@ func (d deployment) brokenRule(r *resource, read reading) string {
 	}
 	switch {
 	case !got.isContent() && read.revoked:
-	case !got.isContent() && read.outage && r.owed[read.client] && !r.mayHaveClosed():
+	case !got.isContent() && read.outage && r.owed[read.client]:
 		return "what one client has fetched outlasts an outage for all who may have it"
 	case !got.isContent() && !read.outage && got.Status >= http.StatusInternalServerError:
 		return "no request fails while the origin works"
@@ -108,7 +124,7 @@ func (d deployment) brokenRule(r *resource, read reading) string {
 		return "a ticket is served once, to the client that has asked for it"
 	case got.Ticket == 0 && got != r.replyTo(read.client, got.Edition) && !sent(func(s sending) bool { return d.mayCross(r, s.to, read) }):
 		return "an answer reaches another client only on the origin's word"
-	case !read.outage && !sent(func(s sending) bool { return read.asked.Sub(s.at) <= d.lifetime(r)+transit }):
+	case !read.outage && !sent(func(s sending) bool { return read.asked.Sub(s.at) <= d.lifetime(r)+d.grace+transit }):
 		return "a working origin is asked once the lifetime has ended"
 	}
 	return ""
@@ -122,14 +138,14 @@ func (d deployment) mayCross(r *resource, from client, read reading) bool {
 			to.tenant = ""
 		}
 	}
-	if from.isStranger() && (d.isSite() && read.outage || d.hasPackages()) {
+	if from.isStranger() && d.isSite() && read.outage {
 		to.address = from.address
 	}
 	shared := d.isShareable(r) || d.ttl > 0 && !r.says("private")
 	unsaid := func(header string) bool {
 		return !r.varies || !strings.Contains(varyOf[r.editions[read.got.Edition].audience], header)
 	}
-	if (shared || d.anyAddress) && unsaid("X-Forwarded-For") {
+	if (shared || d.anyAddress || d.hasHolder(from)) && unsaid("X-Forwarded-For") {
 		to.address = from.address
 	}
 	if shared && d.isSite() && unsaid("X-Tenant-Id") { // a site forwards all headers
@@ -147,15 +163,15 @@ func (d deployment) mayHaveTicket(r *resource, s sending, read reading) bool {
 	return s.to == read.client && !r.taken[s.Ticket] || (d.hasCredential(s.to) || isStrangersCopy || isWidened) && d.mayCross(r, s.to, read)
 }
 
-// isRude reports whether the stranger has asked for a URL that may act, or work only once. A shareable one does
-// neither. If robots.txt disallows it, the node may only check whether its entry must go.
+// isRude reports whether the node has invented a request that it must not. Only the stranger of a site may, without a
+// credential, and for no URL that may act or work only once. A shareable one does neither. If robots.txt
+// disallows it, the node may only check whether its entry must go.
 func (d deployment) isRude(r *resource) bool {
-	uninvited := r.editions[0].audience == eachRequest
-	if d.isSite() {
-		isHarmless := d.isShareable(r) && (r.publication != disallowed || r.doubted)
-		uninvited = !r.publication.invitesCrawlers() && !isHarmless
-	}
-	return uninvited && slices.ContainsFunc(r.sent, func(s sending) bool { return s.to.isStranger() })
+	isHarmless := d.isShareable(r) && (r.publication != disallowed || r.doubted)
+	isInvited := d.isSite() && (r.publication.invitesCrawlers() || isHarmless)
+	return slices.ContainsFunc(r.sent, func(s sending) bool {
+		return s.to.isStranger() && (!isInvited || s.to.cookie+s.to.token != "")
+	})
 }
 
 // learn takes a reading from a working origin, once the nodes have had time to act on it.
@@ -167,19 +183,21 @@ func (d deployment) learn(r *resource, read reading, all []client) {
 		case read.got.isContent() && d.owes(r, read.client, c):
 			r.owed[c] = true
 		}
+		if read.got.Refused && !d.isSite() && !d.goesByAddress(r, c) { // only a stranger could tell whom else the origin refuses
+			delete(r.owed, c)
+		}
 	}
 }
 
 // refusesToo reports whether a refusal shows the node that a client may no longer have what was public.
 func (d deployment) refusesToo(r *resource, read reading, c client) bool {
 	witness, edition := read.client, read.got.Edition
-	hasOwn := slices.ContainsFunc(r.sent, func(s sending) bool { return s.to == c && s.isContent() })
 	switch {
 	case !r.replyTo(c, edition).Refused:
 		return false
 	case d.isSite():
 		return witness.tenant == ""
-	case c != witness && hasOwn && r.editions[edition].audience == theOffice: // the node cannot know where the office ends
+	case c != witness && d.goesByAddress(r, c): // the node cannot know which other addresses the origin refuses
 		return false
 	}
 	witness.address = c.address
@@ -200,9 +218,11 @@ func (d deployment) owes(r *resource, reader, c client) bool {
 		return true
 	case d.isSite():
 		return isPublic && r.publication.invitesCrawlers() && reader.tenant+reader.token+c.tenant+c.token == ""
-	case isPublic && d.hasPackages() && isAnonymous(reader) && isAnonymous(c):
+	case isPublic && d.hasPackages() && isAnonymous(reader) && isAnonymous(c) && (c == reader || d.anyAddress):
 		return isNoTicket
-	case c != reader || !isPublic && (d.isShareable(r) || d.anyAddress) || r.says("no-store"): // another's answer may have replaced it
+	case isPublic && d.hasHolder(c) && c.token == reader.token && !r.says("no-store"):
+		return d.profile == "api" || d.credentials
+	case c != reader || !isPublic && !d.goesByAddress(r, c) || r.says("no-store"): // another's answer may have replaced it
 		return false
 	case d.hasCredential(c):
 		return d.profile == "api" || d.credentials

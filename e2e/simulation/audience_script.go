@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -18,6 +19,7 @@ import (
 var Deployments = []deployment{
 	{}, {profile: "api"}, {profile: "site"}, {profile: "downloads"}, {profile: "npm"},
 	{profile: "api", logsIn: true}, {profile: "site", ttl: 20 * time.Second}, {profile: "npm", anyAddress: true, credentials: true},
+	{profile: "site", unlisted: true}, {profile: "npm", unlisted: true}, {profile: "site", grace: time.Hour}, {profile: "api", grace: time.Hour},
 }
 
 const (
@@ -36,10 +38,14 @@ func (d deployment) mirrorSettings(login string) (ofHTTP, ofMirror string) {
 	add(d.profile != "", "profile: %s", d.profile)
 	add(d.isSite(), "purge_from: [%s]", officeAddress)
 	add(d.ttl > 0, "ttl: %s", d.ttl)
+	add(d.grace > 0, "stale_while_revalidate: %s", d.grace)
 	add(d.anyAddress, "forward: [X-Forwarded-For]")
 	add(d.credentials, "credentials: private")
 	add(d.logsIn, "token: %s", login)
-	if ofHTTP = "trusted_proxies: [" + balancerAddress + "], "; d.logsIn {
+	if !d.unlisted {
+		ofHTTP = "trusted_proxies: [" + balancerAddress + "], "
+	}
+	if d.logsIn {
 		ofHTTP += fmt.Sprintf("tokens: [{name: ci, sha256: %x, scopes: [read, write]}]", sha256.Sum256([]byte(forTheNode)))
 	}
 	return ofHTTP, ofMirror
@@ -63,7 +69,12 @@ type audienceScript struct {
 
 // RunAudiences runs the script of a seed, and reports for each resource the first answer that the model forbids.
 func RunAudiences(t *testing.T, seed uint64) {
-	withAudiences(t, Deployments[seed%uint64(len(Deployments))], seed, func(s *audienceScript) {
+	Deployments[seed%uint64(len(Deployments))].Run(t, seed)
+}
+
+// Run is [RunAudiences] for one deployment.
+func (d deployment) Run(t *testing.T, seed uint64) {
+	withAudiences(t, d, seed, func(s *audienceScript) {
 		var drawn [audienceRounds][]*resource // a site has all its links from the start
 		for i := range drawn {
 			for _, a := range []audience{everybody, everybody, everybody, allButOne, theOffice, loggedIn, eachAddress, eachTenant, eachUser, eachRequest} {
@@ -83,7 +94,7 @@ func withAudiences(t *testing.T, d deployment, seed uint64, play func(*audienceS
 		defer w.close()
 		s := &audienceScript{script: script{world: w, rng: rand.New(rand.NewPCG(seed, 4))}, deployment: d}
 		s.origin = &guardedOrigin{note: w.judge.note, resources: map[string]*resource{}, revoked: map[string]bool{}}
-		s.balanced = !s.isSite() || s.chance(50) // only a site tells the origin of a client that comes directly
+		s.balanced = !s.isSite() || s.unlisted || s.chance(50) // only a site tells the origin of a client that comes directly
 		s.useLogin("first-login")
 		play(s)
 	})
@@ -141,7 +152,7 @@ func (s *audienceScript) begin(token string) {
 	} else if !s.logsIn && s.chance(50) {
 		s.entrances = s.nodes()
 	}
-	s.clients = []client{{address: officeAddress}, {address: branchAddress}, {address: homeAddress}, {address: "203.0.113.2"}, {address: bannedAddress},
+	s.clients = []client{{address: officeAddress}, {address: branchAddress}, {address: homeAddress}, {address: forgerAddress}, {address: bannedAddress},
 		{address: homeAddress, tenant: "red"}, {address: homeAddress, tenant: "blue"}}
 	if !s.logsIn {
 		s.clients = append(s.clients, client{address: homeAddress, cookie: "session=ann"}, client{address: homeAddress, cookie: "CookieConsent=no"},
@@ -174,11 +185,19 @@ func (s *audienceScript) step(token string) {
 	}
 }
 
-// present returns the clients as the origin sees them now.
+// present returns the clients with the tokens that the origin sees now.
 func (s *audienceScript) present() []client {
 	all := slices.Clone(s.clients)
 	for i := range all {
 		all[i].token = cmp.Or(s.login, all[i].token)
+	}
+	return all
+}
+
+func (s *audienceScript) presentAsSeen() []client {
+	all := s.present()
+	for i := range all {
+		all[i] = s.seen(all[i])
 	}
 	return all
 }
@@ -227,7 +246,7 @@ func (s *audienceScript) withdraw(r *resource) {
 		s.t.Errorf("a %s gets %d", method, got.Status)
 	}
 	s.pass(settled)
-	for _, c := range s.present() {
+	for _, c := range s.presentAsSeen() {
 		r.refused[c] = r.latest()
 	}
 }
@@ -287,11 +306,15 @@ func (s *audienceScript) view(r *resource, clients ...client) {
 	reads := s.read(r, false, clients)
 	s.pass(settled)
 	s.origin.locked(func() {
-		for _, read := range reads {
-			s.learn(r, read, s.present())
+		for _, refused := range []bool{false, true} { // of concurrent reads, a refusal may have come last
+			for _, read := range reads {
+				if read.got.Refused == refused {
+					s.learn(r, read, s.presentAsSeen())
+				}
+			}
 		}
 		if s.isRude(r) {
-			s.fail(r, "the stranger asks only for what the site has published for crawlers, and for no ticket")
+			s.fail(r, "the node invents only the stranger's requests, for what a site has published for crawlers")
 		}
 	})
 }
@@ -302,7 +325,7 @@ func (s *audienceScript) read(r *resource, outage bool, clients []client) []read
 	reads := make([]reading, len(clients))
 	for i, c := range clients {
 		n, read := pick(s.rng, s.entrances), &reads[i]
-		*read = reading{client: c, asked: time.Now(), outage: outage, revoked: c.token != "" && c.token == s.revoked}
+		*read = reading{client: s.seen(c), asked: time.Now(), outage: outage, revoked: c.token != "" && c.token == s.revoked}
 		all.Go(func() {
 			got, how := s.send(n, http.MethodGet, r.path, c)
 			s.origin.locked(func() {
@@ -333,10 +356,14 @@ func (s *audienceScript) send(n *node, method, path string, c client) (got reply
 			text += prefix + value + "\r\n"
 		}
 	}
-	if s.balanced && method == http.MethodGet {
-		from = balancerAddress
-		add("X-Forwarded-For: ", c.address)
+	var named []string
+	if c.address == forgerAddress {
+		named = append(named, officeAddress)
 	}
+	if s.balanced && method == http.MethodGet {
+		from, named = balancerAddress, append(named, c.address)
+	}
+	add("X-Forwarded-For: ", strings.Join(named, ", "))
 	if s.logsIn {
 		c.token = forTheNode
 	}

@@ -79,7 +79,7 @@ func (v visitor) isUnwelcome() bool { return statusOfAddress[v.address] != 0 }
 
 func (v visitor) user() string { return v.cookie + v.token }
 
-func (v visitor) isStranger() bool { return v.address == mirror.StrangersAddress }
+func (v visitor) isStranger() bool { return v.address == mirror.DefaultStrangerAddress }
 
 func (v visitor) String() string {
 	if v.isStranger() {

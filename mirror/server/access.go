@@ -21,8 +21,9 @@ func (c *conn) logAccess(began time.Time) {
 	if name := c.request.get("Host"); c.setup.PreserveHost && isPlainHost(name) {
 		host = slog.String("host", strings.Clone(name))
 	}
+	sender, _ := c.guest.Sender()
 	c.server.log.LogAttrs(c.server.base, slog.LevelInfo, "request",
-		slog.String("mirror", c.server.name), slog.String("client", c.guest.ClientIP().String()), slog.String("token", c.guest.ClientToken()),
+		slog.String("mirror", c.server.name), slog.String("client", sender.String()), slog.String("token", c.guest.ClientToken()),
 		slog.String("method", strings.Clone(c.request.method)), slog.String("path", strings.Clone(path)),
 		slog.Int("status", c.status), slog.String("outcome", c.counted.Outcome.String()), slog.Int("bytes", c.sent),
 		slog.Bool("whole", !c.broken), slog.Duration("took", time.Since(began)), host)

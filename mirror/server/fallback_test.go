@@ -72,18 +72,15 @@ func TestInAnOutageAnotherAcceptGetsTheNewestCopyOfItsTenant(t *testing.T) {
 
 func TestAnImplicitPurgeEndsTheCopiesThatItsRequestWouldGet(t *testing.T) {
 	var gone atomic.Bool
-	var answered atomic.Int32
 	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
-		defer answered.Add(1)
-		if gone.Load() || r.Header.Get("Accept") == "*/*" {
+		if gone.Load() || r.Header.Get("Accept") == "image/*" {
 			w.WriteHeader(http.StatusForbidden)
 		}
 		answers("hello")(w, r)
 	})
 	own := []string{"Accept: text/plain", "X-Tenant: 1"}
 	n.expect(200, "GET /kept", own...)
-	n.expect(403, "GET /kept", "Accept: */*", "X-Tenant: 1")
-	testkit.Until(t, "the origin has confirmed the other format", func() bool { return answered.Load() == 3 })
+	n.expect(403, "GET /kept", "Accept: image/*", "X-Tenant: 1")
 	n.expect(200, "GET /gone", own...)
 	n.expect(200, "GET /gone", "X-Tenant: 2")
 	gone.Store(true)

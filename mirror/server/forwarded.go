@@ -4,21 +4,36 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/netio/access"
+	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/mirror"
 )
 
-const headerProto = "X-Forwarded-Proto"
+// The origin must take no client for somebody more trusted. Who the client is depends on the request's sender,
+// which is the node's peer, or whom the trusted proxies in front name:
+//
+//	the sender                                    the client
+//	names nobody, or has a public address         is the sender
+//	names somebody, and has a private address     is unknown
+//
+// The second sender is probably a balancer, whose own address has the rights of the office. But anybody could make
+// up its claim. So the origin gets neither, and filters and guards judge the same address that the origin does.
 
-// vouch leaves in a request to a web site only those forwarded headers that the origin may believe, and
-// adds the scheme. It runs before filters and handlers, which believe them too. The client's address is
-// added only on the way to the origin, so that a hit allocates nothing.
+const headerFor, headerProto = "X-Forwarded-For", "X-Forwarded-Proto"
+
+// vouch leaves in a request only those forwarded headers that the origin may believe. It runs before
+// filters and handlers, which believe them too.
 func (c *conn) vouch() error {
 	r := &c.request
+	if c.inner == nil && r.fields.NameClient() { // a handler has only seen true addresses
+		c.vouchForAddress()
+	}
+	if !c.setup.Website {
+		return nil
+	}
 	if r.lists("Connection", headerProto) {
 		return malformed("Connection names " + headerProto + ", which the origin needs; leave it out")
 	}
-	vouched := c.inner != nil && c.inner.asker.setup.Website // a handler of a site has only seen true ones
-	if !vouched {
+	if c.inner == nil || !c.inner.asker.setup.Website {
 		r.fields = r.fields.WithoutForged(c.guest.FromTrustedProxy())
 	}
 	scheme, _ := c.schemeAndHost()
@@ -26,12 +41,22 @@ func (c *conn) vouch() error {
 	return nil
 }
 
-const headerFor = "X-Forwarded-For"
-
-// getsAddress reports whether the origin gets the client's address from the node. As in a request that passes, the client cannot make that up.
-func (t *transaction) getsAddress() bool {
-	return t.setup.Website || t.request.has(headerFor) && !slices.Contains(t.setup.Forward, headerFor)
+// vouchForAddress finds the client of a request that names one.
+func (c *conn) vouchForAddress() {
+	sender, isFirstHop := c.guest.Sender()
+	if !isFirstHop && !allowlist.IsPublic(sender) {
+		c.guest.SetClientIP(c.setup.unknownClient)
+		c.noteUnknownClient(sender)
+	}
+	if !c.guest.FromTrustedProxy() {
+		c.vouched = c.guest.ClientIP().AppendTo(c.vouched[:0])
+		c.request.fields = c.request.fields.WithClient(asString(c.vouched))
+	}
 }
+
+// getsAddress reports whether the origin gets the client's address from the node. It is
+// added only on the way to the origin, so that a hit allocates nothing.
+func (t *transaction) getsAddress() bool { return t.setup.Website || t.request.has(headerFor) }
 
 // fieldsForOrigin returns the headers of the request for the origin.
 func (c *conn) fieldsForOrigin() mirror.Fields {

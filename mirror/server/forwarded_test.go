@@ -2,12 +2,15 @@ package server_test
 
 import (
 	"net/http"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/mirror"
 )
 
 // website has the keys of the profile site.
@@ -37,12 +40,78 @@ func TestNoVisitorForgesAForwardedHeader(t *testing.T) {
 		n := start(t, answers("page"), website, change)
 		for _, request := range [][]string{{"GET /fetched"}, {"GET /passed", "Cookie: session=1"}, {"POST /written"}} {
 			n.expect(200, request[0], append(request[1:], forgeries...)...)
-			if got, want := forwardedOf(n.lastCall()), "http://localhost for 127.0.0.1"; got != want {
+			if got, want := forwardedOf(n.lastCall()), "https://localhost for "+mirror.DefaultUnknownAddress; got != want {
 				t.Errorf("%s, %s: the origin gets %s, want %s", name, request[0], got, want)
 			}
 		}
 		n.expect(400, "GET /a", "Connection: x-forwarded-proto")
 	}
+}
+
+func TestTheOriginTakesNoClientForSomebodyMoreTrusted(t *testing.T) {
+	const unknown = mirror.DefaultUnknownAddress
+	for name, c := range map[string]struct {
+		isTrusted  bool
+		sent, want string
+	}{
+		"an unlisted balancer":                  {false, "X-Forwarded-For: 10.0.0.11", "X-Forwarded-For: " + unknown},
+		"one that appends to a forged claim":    {false, "X-Forwarded-For: 127.0.0.1, 203.0.113.9", "X-Forwarded-For: " + unknown},
+		"one with another header":               {false, "X-Real-Ip: 10.0.0.11", "X-Real-Ip: " + unknown},
+		"one with the standard header":          {false, "Forwarded: for=10.0.0.11;proto=https", "Forwarded: for=" + unknown + ";proto=https"},
+		"a trusted one":                         {true, "X-Forwarded-For: 10.0.0.11", "X-Forwarded-For: 10.0.0.11"},
+		"a public client's claim behind it":     {true, "X-Forwarded-For: 10.0.0.11, 203.0.113.9", "X-Forwarded-For: 203.0.113.9"},
+		"an unlisted one behind it":             {true, "X-Forwarded-For: 203.0.113.9, 10.0.0.2", "X-Forwarded-For: " + unknown},
+		"a trusted one that hides its client":   {true, "X-Forwarded-For: unknown", "X-Forwarded-For: " + unknown},
+		"a trusted one that has another header": {true, "X-Real-Ip: 10.0.0.11", "X-Real-Ip: 10.0.0.11"},
+	} {
+		for _, profile := range []string{"", "pip", "site"} {
+			n := start(t, answers("page"), withProfile(profile), func(config *config) {
+				if c.isTrusted {
+					behindBalancer(config)
+				}
+			})
+			for _, request := range [][]string{{"GET /fetched"}, {"GET /passed", "Authorization: Digest a"}, {"POST /written"}} {
+				n.expect(200, request[0], append(request[1:], c.sent)...)
+				call := n.calls()[slices.IndexFunc(n.calls(), func(r *http.Request) bool { return r.Method+" "+r.URL.Path == request[0] })]
+				header, want, _ := strings.Cut(c.want, ": ")
+				if call.Header.Get(header) != want || call.Header.Get("X-Forwarded-For") == "127.0.0.1" {
+					t.Errorf("%s, profile %q, %s: the origin gets %v", name, profile, request[0], call.Header)
+				}
+			}
+		}
+	}
+}
+
+func TestNoSpellingOfAnAddressGetsAClaimToTheOrigin(t *testing.T) {
+	n := start(t, answers("page"), func(c *config) {
+		c.mirror.Forward, c.mirror.UnknownAddress = []string{"X-Forwarded-For"}, "2001:db8::1"
+	})
+	n.expect(200, "GET /a", "X-Forwarded-For: forged", "X_Real_Ip: forged", "X-Remote-Addr: forged", "X-Envoy-Internal: forged", "Forwarded: for=forged")
+	if call := n.lastCall(); forwardedOf(call) != "://"+call.Host+" for 2001:db8::1" || call.Header.Get("Forwarded") != `for="[2001:db8::1]"` {
+		t.Errorf("the origin gets %v", call.Header)
+	}
+}
+
+func TestAHandlerJudgesTheAddressThatTheOriginWould(t *testing.T) {
+	var client atomic.Value
+	notes := cacheable(func(g guest) *web.Response {
+		client.Store(g.Client().String())
+		return g.forward()
+	})
+	start(t, answers("page"), notes.on("api")).expect(200, "GET /a", fromOffice)
+	if client.Load() != mirror.DefaultUnknownAddress {
+		t.Errorf("the handler has seen %v", client.Load())
+	}
+}
+
+func TestTheStrangersAddressCanBeSet(t *testing.T) {
+	n := start(t, answers("page", aPage), withProfile("site"), func(c *config) { c.mirror.StrangerAddress = "198.51.100.99" })
+	n.expect(200, "GET /")
+	testkit.Until(t, "the stranger asks", func() bool {
+		return slices.ContainsFunc(n.calls(), func(r *http.Request) bool {
+			return r.Header.Get("X-Forwarded-For") == "198.51.100.99" && r.Header.Get("X-Real-Ip") == "198.51.100.99"
+		})
+	})
 }
 
 func TestATrustedProxyNamesTheVisitorAndEachSchemeHasItsCopy(t *testing.T) {

@@ -85,6 +85,7 @@ func (c *conn) answerAdmitted(scope string, err error) {
 func (c *conn) admit(scope string) error {
 	r := &c.request
 	c.guarded, c.chain.handler, c.counted.Writes = c.server.guards(c.setup), nil, scope != access.Read
+	c.othersStatus = 0
 	needed := ""
 	if c.guarded || scope == access.Invalidate {
 		needed = scope
@@ -112,10 +113,8 @@ func (c *conn) admit(scope string) error {
 	case c.setup.PreserveHost && r.has("Host") && !isPlainHost(r.get("Host")):
 		return noHost()
 	}
-	if c.setup.Website {
-		if err := c.vouch(); err != nil {
-			return err
-		}
+	if err := c.vouch(); err != nil {
+		return err
 	}
 	if scope == access.Invalidate { // its target may be a pattern, which [purge.parse] checks
 		return nil

@@ -98,7 +98,7 @@ func TestAHeaderThatAHandlerPicksFromTheClientsIsInTheKey(t *testing.T) {
 	} {
 		for _, others := range [][]string{nil, {"User-Agent: a"}} {
 			t.Run(way, func(t *testing.T) {
-				n := start(t, (&headerEcho{header: "X-Real-Ip", cacheControl: "max-age=3600"}).serve)
+				n := start(t, (&headerEcho{header: "X-Real-Ip", cacheControl: "max-age=3600"}).serve, behindBalancer)
 				n.run(setters("X-Real-Ip", address)["fetch"]...)
 				n.expectText("192.0.2.1", "GET /a", append(others, "X-Real-IP: 192.0.2.1")...)
 				n.expectText("192.0.2.2", "GET /a", append(others, "X-Real-IP: 192.0.2.2")...)

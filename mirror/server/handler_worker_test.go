@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/web"
+	"github.com/edgecache/edgecache/mirror"
 )
 
 func TestNoClientForgesThePlatformsHeadersBehindAWorker(t *testing.T) {
@@ -14,8 +15,9 @@ func TestNoClientForgesThePlatformsHeadersBehindAWorker(t *testing.T) {
 		n := start(t, echoesPath)
 		n.run(cacheable(func(guest) *web.Response { return admit(time.Hour, "Cf-Of-Guard: set") }).named("guard"), worker)
 		n.expect(200, "GET /a", "CF-Connecting-IP: 192.0.2.9", "True-Client-IP: 192.0.2.9", "Cf-Access-Authenticated-User-Email: ann", "CF_IPCountry: XX")
+		const unknown = mirror.DefaultUnknownAddress
 		for name, want := range map[string]string{
-			"Cf-Connecting-Ip": "127.0.0.1", "True-Client-Ip": "127.0.0.1", "X-Real-Ip": "127.0.0.1",
+			"Cf-Connecting-Ip": unknown, "True-Client-Ip": unknown, "X-Real-Ip": unknown,
 			"Cf-Access-Authenticated-User-Email": "", "Cf_ipcountry": "", "Cf-Of-Guard": "set",
 		} {
 			if got := n.lastCall().Header.Get(name); got != want {

@@ -107,20 +107,17 @@ func (c *conn) isForOthers(rec *registry.Record) bool {
 	return varies && rec.Key.Name == c.query.Name && c.selectionOf(h) != h.Selection
 }
 
-// mayComeToShare reports whether a record is another address's only because no fetch has asked the origin as an outsider. The
-// request then fetches under the same name, so that all addresses find the response there if the origin gives it to anybody.
-func (c *conn) mayComeToShare(rec *registry.Record) bool {
-	h := c.setup.headOf(rec)
-	return h.Audience == mirror.ForAddressSoFar && c.isForOthers(rec) && c.setup.AddressesIn(c.request.fields) != nil
-}
-
 // selectOwn renames a request that has found a response for others, and reports whether it did.
 func (c *conn) selectOwn(got *found) bool {
-	if got.err != nil || c.setup.Former || !c.isForOthers(got.Record) || c.mayComeToShare(got.Record) {
+	if got.err != nil || c.setup.Former || !c.isForOthers(got.Record) {
 		return false
 	}
+	others := c.setup.headOf(got.Record)
+	if others.Audience.GoesByAddress() {
+		c.othersStatus = others.Status
+	}
 	own := c.variant
-	own.selects, own.selection = true, c.selectionOf(c.setup.headOf(got.Record))
+	own.selects, own.selection = true, c.selectionOf(others)
 	return !c.variant.selects && c.rename(own)
 }
 

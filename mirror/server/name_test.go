@@ -75,7 +75,7 @@ func TestTheIDsAndAddressesOfBalancersCostNoHit(t *testing.T) {
 func TestNoGlobSharesLinksOrCredentials(t *testing.T) {
 	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
 		answers(r.Header.Get(r.URL.Path[1:]), "Cache-Control: public, max-age=3600")(w, r)
-	}, byVary)
+	}, byVary, behindBalancer)
 	for _, sent := range []string{"X-Forwarded-Server: a", "X-Forwarded-Host: a", "X-Forwarded-Port: 1", "X-Host: a", "Forwarded: for=b;host=a",
 		`Forwarded: for="b;host=a"`, "X-Api-Key: a", "Authorization: Bearer a", "Remote-User: a", "Impersonate-Group: a", "X-JFrog-Art-Api: a", "X-SSL-Client-DN: a"} {
 		name, value, _ := strings.Cut(sent, ": ")

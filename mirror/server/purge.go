@@ -151,13 +151,9 @@ func (p *purge) invalidate(mode registry.Mode, selectors []registry.Selector) er
 // A proxy often has a listed address, such as the loopback, and must not lend it to its visitors. So a request
 // with any sign of a proxy has a sender only if trusted proxies vouch for the whole of its way.
 func (r *request) purgeSender(guest access.Guest) netip.Addr {
-	client := guest.ClientIP()
-	if !slices.ContainsFunc(r.fields, func(f mirror.Field) bool { return f.Name == "Via" || mirror.IsForwarded(f.Name) }) {
-		return client
-	}
-	first, _, _ := strings.Cut(r.get("X-Forwarded-For"), ",")
-	if named, err := netip.ParseAddr(trim(first)); err == nil && named.Unmap() == client && guest.FromTrustedProxy() {
-		return client
+	sender, isFirstHop := guest.Sender()
+	if isFirstHop || !slices.ContainsFunc(r.fields, func(f mirror.Field) bool { return f.Name == "Via" || mirror.IsForwarded(f.Name) }) {
+		return sender
 	}
 	return netip.Addr{}
 }

@@ -199,10 +199,6 @@ func (c *conn) peek() found {
 	if c.selectOwn(&got) {
 		return c.peek()
 	}
-	if got.err == nil && c.mayComeToShare(got.Record) {
-		c.query.MaxAge = 0
-		return got
-	}
 	// A response that has no name of its own would only displace the copy of the others.
 	got.final = got.err == nil && (!got.Stale || c.isForOthers(got.Record)) && !c.outlastsDirective(&got)
 	return got
@@ -223,7 +219,7 @@ func (c *conn) fetch() found {
 // lookUp makes a lookup with a ticket of its own, which a fetch may keep.
 func (c *conn) lookUp(ctx context.Context, purpose mirror.Purpose) (got found) {
 	ctx, ticket := c.setup.NewTicket(ctx, c.query.Name, c.selectingFields(c.guest))
-	ticket.Purpose, ticket.Visit, ticket.BesideProxies = purpose, c.visit(), c.setup.trustsProxies
+	ticket.Purpose, ticket.Visit = purpose, c.visit()
 	if mirror.IsAbbreviated(c.query.Name) || c.inner.isKeyed() {
 		ticket.Target = strings.Clone(c.request.target)
 	} else if ns := c.route.namespace; ns != "" {
@@ -262,6 +258,7 @@ func (c *conn) deliver(got *found) error {
 		}
 		if c.completePull(got); !a.Hit && !a.Stale {
 			c.heedStatus(o.headOf(a.Record).Status, false)
+			c.noteAudience(o.headOf(a.Record))
 			c.noteFetched(a.Record)
 		}
 		a.FwdStatus = got.own.Status // that of the cache says only whether the record has changed

@@ -100,48 +100,95 @@ func TestNoProfileGivesAwayAPrivatePackageOrThatOfATenant(t *testing.T) {
 	}
 }
 
-func TestAPackageThatAnOutsiderGetsOutlastsAnOutageForAllAddresses(t *testing.T) {
-	const private = "Cache-Control: private, max-age=0"
+func TestTheNodeRepeatsNoClientsRequest(t *testing.T) {
 	for profile, path := range packagesByProfile {
-		for validated, origin := range map[bool]http.HandlerFunc{true: revalidated("code", private, ofFile), false: answers("code", private, ofFile)} {
-			n, down := startFailing(t, origin, withProfile(profile), behindBalancer)
-			n.expectBody("code", "GET "+path, fromOffice)
-			if call := n.lastCall(); call.Header.Get("X-Forwarded-For") != mirror.StrangersAddress || validated && call.Header["If-None-Match"] == nil {
-				t.Errorf("%s: the outsider has sent %v", profile, call.Header)
-			}
-			if n.expectBody("code", "GET "+path, fromOutside); len(n.calls()) != 3 {
-				t.Errorf("%s: %d calls for two clients and one outsider", profile, len(n.calls()))
-			}
-			down.Store(true)
-			n.expectBody("code", "GET "+path, fromAfar)
-			n.expectBody("code", "GET "+path)
+		n := start(t, forOffice("X-Forwarded-For", answers("code", "Cache-Control: private", ofFile)), withProfile(profile), behindBalancer)
+		n.expectBody("code", "GET "+path, fromOffice)
+		n.expectBody("code", "GET "+path, fromOffice, bearer("ann"))
+		n.expect(403, "GET "+path, fromOutside)
+		n.expect(403, "GET "+path, fromOutside, bearer("ann"))
+		n.expectBody("code", "GET "+path, fromOffice)
+		var senders []string
+		for _, call := range n.calls() {
+			senders = append(senders, call.Header.Get("X-Forwarded-For"))
+		}
+		if got := strings.Join(senders, " "); got != "10.0.0.11 10.0.0.11 203.0.113.9 203.0.113.9 10.0.0.11" {
+			t.Errorf("%s: the origin was asked for %s", profile, got)
 		}
 	}
 }
 
-func TestAnOutsidersRefusalLeavesTheOfficeItsPackage(t *testing.T) {
-	var checks atomic.Int32
-	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/mark.tgz" && r.Header.Get("X-Forwarded-For") == mirror.StrangersAddress {
-			checks.Add(1)
-		}
-		if r.URL.Path == "/mark.tgz" && checks.Load() <= 1 && r.Header.Get("X-Forwarded-For") != "203.0.113.9" {
-			answers("public")(w, r)
-			return
-		}
-		forOffice("X-Forwarded-For", answers("code"))(w, r)
-	}, withProfile("helm"), behindBalancer)
-	n.expectBody("code", "GET /a.tgz", fromOffice)
-	n.expectBody("public", "GET /mark.tgz", fromOffice)
-	n.expect(403, "GET /a.tgz", fromOutside)
-	n.expect(403, "GET /mark.tgz", fromOutside) // a later implicit purge, which does end its copy
-	testkit.Until(t, "the check of the public package", func() bool { return checks.Load() > 1 })
-	down.Store(true)
-	n.expectBody("code", "GET /a.tgz", fromOffice)
-	n.expect(503, "GET /a.tgz", fromAfar)
+func TestAPackageWithoutALifetimeStaysWithItsAddress(t *testing.T) {
+	for profile, path := range packagesByProfile {
+		n, down := startFailing(t, revalidated("code", "Cache-Control: private, max-age=0", ofFile), withProfile(profile), behindBalancer)
+		n.expectBody("code", "GET "+path, fromOffice)
+		n.expectBody("code", "GET "+path)
+		down.Store(true)
+		n.expect(503, "GET "+path, fromAfar)
+		n.expectBody("code", "GET "+path, fromOffice)
+		n.expectBody("code", "GET "+path)
+	}
 }
 
-func TestAListThatDiffersForAnOutsiderIsNotShared(t *testing.T) {
+func TestARefusalLeavesOtherAddressesTheirEntries(t *testing.T) {
+	for _, refusal := range []int{401, 403, 404, 410} {
+		for _, vary := range []string{"X-Has: no Vary", "Vary: User-Agent"} {
+			var closed atomic.Bool
+			n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
+				if closed.Load() && r.Header.Get("X-Forwarded-For") != "10.0.0.11" {
+					w.WriteHeader(refusal)
+				}
+				answers("code", vary)(w, r)
+			}, withProfile("helm"), behindBalancer)
+			n.expectBody("code", "GET /a.tgz", fromOffice, "User-Agent: helm")
+			n.expectBody("code", "GET /a.tgz", fromOutside, "User-Agent: helm")
+			closed.Store(true)
+			n.expect(refusal, "GET /a.tgz", fromAfar, "User-Agent: curl")
+			n.expect(refusal, "GET /a.tgz", fromOutside, "User-Agent: curl")
+			down.Store(true)
+			testkit.Until(t, "the refused address has no entry", func() bool {
+				return n.ask("GET /a.tgz", fromOutside, "User-Agent: helm").StatusCode != http.StatusOK
+			})
+			n.expectBody("code", "GET /a.tgz", fromOffice, "User-Agent: helm")
+		}
+	}
+}
+
+func TestTheRefusalOfTheFirstAddressLeavesTheSecondItsEntry(t *testing.T) {
+	var closed atomic.Bool
+	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
+		if closed.Load() && r.Header.Get("X-Forwarded-For") != "10.0.0.11" {
+			w.WriteHeader(http.StatusForbidden)
+		}
+		answers("code")(w, r)
+	}, withProfile("helm"), behindBalancer, withDisk)
+	n.expectBody("code", "GET /a.tgz", fromOutside)
+	n.expectBody("code", "GET /a.tgz", fromOffice)
+	closed.Store(true)
+	n.expect(403, "GET /a.tgz", fromOutside)
+	down.Store(true)
+	n.expect(503, "GET /a.tgz", fromOutside)
+	n.expectBody("code", "GET /a.tgz", fromOffice)
+}
+
+func TestARefusalEndsWhatIsSharedInAllFormats(t *testing.T) {
+	var closed atomic.Bool
+	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
+		if closed.Load() && r.Header.Get("X-Forwarded-For") != "10.0.0.11" {
+			w.WriteHeader(http.StatusForbidden)
+		}
+		answers("code", forAnHour)(w, r)
+	}, behindBalancer)
+	n.expectBody("code", "GET /a", fromOffice, "Accept: text/plain")
+	closed.Store(true)
+	n.expect(403, "GET /a", fromOutside, "Accept: */*")
+	down.Store(true)
+	testkit.Until(t, "the shared entry has gone", func() bool {
+		return n.ask("GET /a", fromAfar, "Accept: text/plain").StatusCode != http.StatusOK
+	})
+}
+
+func TestAListStaysWithTheAddressForWhichItWasMade(t *testing.T) {
 	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header["If-Modified-Since"] != nil {
 			w.WriteHeader(http.StatusNotModified)
@@ -157,37 +204,29 @@ func TestAListThatDiffersForAnOutsiderIsNotShared(t *testing.T) {
 	n.expectBody("for 203.0.113.9", "GET /a", fromOutside)
 }
 
-func TestAPackageThatWasFetchedWithoutAnAddressComesToBeShared(t *testing.T) {
-	n, down := startFailing(t, revalidated("code"), withProfile("helm"))
-	n.expectBody("code", "GET /a.tgz")
-	n.expectBody("code", "GET /a.tgz", "X-Real-Ip: 10.0.0.11")
-	down.Store(true)
-	n.expectBody("code", "GET /a.tgz", "X-Real-Ip: 203.0.113.9")
+func TestEntriesFollowATokenToAnyAddressButNoCookie(t *testing.T) {
+	for credential, want := range map[string]int{bearer("ann"): 200, "X-Api-Key: ann": 200, "Cookie: consent=no": 503} {
+		n, down := startFailing(t, answers("orders", "Cache-Control: private, max-age=0"), withProfile("api"), behindBalancer)
+		n.expectBody("orders", "GET /a", credential, fromOffice)
+		down.Store(true)
+		n.expect(want, "GET /a", credential, fromOutside)
+		n.expect(503, "GET /a", bearer("bob"), fromOffice)
+	}
 }
 
-func TestAPackageThatIsWarmedPastTheBalancerOutlastsAnOutageForItsClients(t *testing.T) {
-	n, down := startFailing(t, revalidated("code"), withProfile("helm"), behindBalancer)
-	n.setup.TrustsProxies = true
-	n.Move(n.setup)
-	n.expectBody("code", "GET /a.tgz")
-	down.Store(true)
-	n.expectBody("code", "GET /a.tgz", fromOutside)
-}
-
-func TestARefusalIsCheckedWithAnOutsidersAddress(t *testing.T) {
-	var closed atomic.Bool
-	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
-		if from := r.Header.Get("X-Forwarded-For"); closed.Load() && from != "" && from != "10.0.0.11" { // the origin trusts the node's own address
-			w.WriteHeader(http.StatusForbidden)
+func TestNoWindowForStaleAnswersMakesAResponseShareable(t *testing.T) {
+	grace := func(c *config) { c.mirror.StaleWhileRevalidate = new(6 * time.Hour) }
+	for _, profile := range []string{"", "api", "site"} {
+		for says, change := range map[string]func(*config){
+			"X-Says: nothing":                                      grace,
+			"Cache-Control: no-cache":                              grace,
+			"Cache-Control: max-age=0, must-revalidate":            grace,
+			"Cache-Control: max-age=0, stale-while-revalidate=600": func(*config) {},
+		} {
+			n := start(t, forOffice("X-Forwarded-For", answers("pay", says, aPage, ofFile)), withProfile(profile), change, behindBalancer)
+			n.expectBody("pay", "GET /a", fromOffice)
+			n.expect(403, "GET /a", fromOutside)
 		}
-		answers("code")(w, r)
-	}, withProfile("helm"), behindBalancer)
-	n.expectBody("code", "GET /a.tgz", fromOffice)
-	closed.Store(true)
-	n.expect(403, "GET /a.tgz", fromOutside)
-	down.Store(true)
-	if r := n.ask("GET /a.tgz", fromAfar); r.StatusCode == http.StatusOK {
-		t.Errorf("another outsider gets %s", r)
 	}
 }
 

@@ -125,7 +125,7 @@ func TestAGoodCopyDoesNotGiveWayToASuspectResponse(t *testing.T) {
 		{"a ban", "/a", utterance{451, "", "no"}, "451 no", "503 "},
 		{"a login", "/a", utterance{302, "Location: http://127.0.0.1:1/login", ""}, "302 ", "503 "},
 		{"a removal", "/a.tgz", utterance{404, "Cache-Control: private", "gone"}, "404 gone", "404 gone"},
-		{"a bad request without the rule", "/own/a", utterance{400, "", "bad"}, "400 bad", "503 "},
+		{"a bad request without the rule", "/own/a", utterance{400, "", "bad"}, "400 bad", "200 good"},
 	} {
 		n, say := startSaying(t, forPackages)
 		read := func(u utterance) string {

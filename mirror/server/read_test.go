@@ -122,7 +122,7 @@ func TestEachHeaderReachesTheOriginAndItsClientsKeepTheirCopies(t *testing.T) {
 func TestAFetchHasNoHeaderThatARequestWhichPassesWouldLose(t *testing.T) {
 	n := start(t, answers("hello"))
 	n.expect(200, "GET /a", "Connection: x-hop", "X-Hop: 1", "X-Original-URL: /b", "X-HTTP-Method-Override: DELETE", "X-Forwarded-For: 192.0.2.1", "Via: a")
-	if got := fmt.Sprint(n.lastCall().Header); got != "map[Accept-Encoding:[identity] User-Agent:[edgecache] Via:[a] X-Forwarded-For:[127.0.0.1]]" {
+	if got := fmt.Sprint(n.lastCall().Header); got != "map[Accept-Encoding:[identity] User-Agent:[edgecache] Via:[a] X-Forwarded-For:["+mirror.DefaultUnknownAddress+"]]" {
 		t.Error(got)
 	}
 	for _, invalid := range []string{"X-(: 1", "Via: a\x00b", "Via: a\x7fb", ": a"} { // they would count as failures of the origin
@@ -130,7 +130,7 @@ func TestAFetchHasNoHeaderThatARequestWhichPassesWouldLose(t *testing.T) {
 	}
 }
 
-func TestTheRefusalOfOneClientCostsTheOthersNoCopy(t *testing.T) {
+func TestOneClientsFaultyRequestCostsTheOthersNoCopy(t *testing.T) {
 	var down atomic.Bool
 	n := start(t, func(w http.ResponseWriter, r *http.Request) {
 		if down.Load() {
@@ -142,8 +142,8 @@ func TestTheRefusalOfOneClientCostsTheOthersNoCopy(t *testing.T) {
 	})
 	for _, tenant := range []string{"Via: none", "X-Tenant: a"} {
 		n.expect(200, "GET /a", tenant)
-		n.expect(403, "GET /a", tenant, "User-Agent: 403", "Referer: private")
-		n.expect(404, "GET /a", tenant, "User-Agent: 404")
+		n.expect(400, "GET /a", tenant, "User-Agent: 400", "Referer: private")
+		n.expect(406, "GET /a", tenant, "User-Agent: 406")
 		n.expect(431, "GET /a", tenant, "User-Agent: 431")
 	}
 	down.Store(true)

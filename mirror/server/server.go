@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"log/slog"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -54,8 +55,7 @@ type Setup struct {
 	Leaf     bool          // the cache asks a parent, and not the origin
 	Backend  bool          // the mirror has no port, so only the handlers that were granted it reach it, and need no token
 
-	TrustsProxies bool // see [mirror.Ticket.BesideProxies]
-	LogsAccess    bool // the log gets a line for each request
+	LogsAccess bool // the log gets a line for each request
 
 	Handlers func() []web.Named        // those of the node that run now; may be nil
 	Needs    []string                  // the names of the handlers without which the mirror answers nobody
@@ -98,10 +98,10 @@ type setup struct {
 	replacesLinks bool              // some rule does
 	jsonLinks     *mirror.JSONLinks // nil unless it does
 	logsAccess    bool
-	trustsProxies bool
-	own           bool // the node logs in to the origin for all clients
-	demandsToken  bool // even if the node has no tokens
-	anyPage       bool // see [mirror.Options.AdmitsAnyPage]
+	unknownClient netip.Addr // see [mirror.Options.AddressOfUnknown]
+	own           bool       // the node logs in to the origin for all clients
+	demandsToken  bool       // even if the node has no tokens
+	anyPage       bool       // see [mirror.Options.AdmitsAnyPage]
 	hasStranger   bool
 	visitorsPause time.Duration  // how long a client may stall an upload or a download, if that is more than usual
 	heads         registry.Owner // keeps a head with each record
@@ -123,22 +123,23 @@ func (s *setup) retire() {
 
 // A Server answers the requests of one mirror, which a [Port] brings.
 type Server struct {
-	name     string
-	path     string // chooses the mirror whatever Host is
-	control  access.Mirror
-	log      *slog.Logger
-	setup    atomic.Pointer[setup]
-	counts   counts
-	headers  headerNotes
-	ranges   rangeNotes
-	keys     mirror.TokenKeys
-	stranger stranger.Stranger
-	sites    knownSites
-	silence  siteSilence
-	warnings siteWarnings
-	refused  refusedPurges
-	batch    workers.Batch
-	draining atomic.Bool
+	name      string
+	path      string // chooses the mirror whatever Host is
+	control   access.Mirror
+	log       *slog.Logger
+	setup     atomic.Pointer[setup]
+	counts    counts
+	headers   headerNotes
+	ranges    rangeNotes
+	keys      mirror.TokenKeys
+	stranger  stranger.Stranger
+	sites     knownSites
+	silence   siteSilence
+	warnings  siteWarnings
+	addresses addressNotes
+	refused   refusedPurges
+	batch     workers.Batch
+	draining  atomic.Bool
 
 	lingering atomic.Int32 // handlers' calls that go on after their responses
 
@@ -192,7 +193,7 @@ func (s *Server) Move(to Setup) {
 	next.sites, next.serial = next.Sites(), setups.Add(1)
 	next.handlers, next.needs, next.mirror, next.results = to.Handlers, to.Needs, to.Mirror, to.Results
 	next.refusal, next.backend, next.cache, next.prefixes = to.Refusal, to.Backend, to.Cache, to.Prefixes
-	next.trustsProxies = to.TrustsProxies
+	next.unknownClient = netip.MustParseAddr(next.AddressOfUnknown())
 	if next.prefixes == nil {
 		next.prefixes = func(string) []string { return nil }
 	}
@@ -213,6 +214,7 @@ func (s *Server) Move(to Setup) {
 	if old := s.setup.Swap(next); old != nil {
 		old.retire()
 		s.headers.forgetMended(&next.Options)
+		s.addresses.forgetMended()
 		if cachingOf(&old.Options) != cachingOf(&next.Options) { // or the forecast would advise what has just been set
 			s.control.Traffic().Forget(s.name)
 		}

@@ -110,7 +110,8 @@ func (m *meter) count(o traffic.Outcome, describe func(*traffic.Details), unkeye
 		return
 	}
 	if m.guest != nil {
-		r.Client = traffic.Client{Address: m.guest.ClientIP(), Token: m.guest.ClientToken(), Way: "mirror"}
+		sender, _ := m.guest.Sender()
+		r.Client = traffic.Client{Address: sender, Token: m.guest.ClientToken(), Way: "mirror"}
 	}
 	r.Warms = strings.Contains(m.request.get("Cache-Control"), headers.Warming)
 	m.server.control.Traffic().CountDescribed(r, func() {

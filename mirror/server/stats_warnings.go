@@ -43,5 +43,5 @@ func (s *Server) Warnings() (list []string) {
 		list = append(list, fmt.Sprintf("the stranger has got %d pages whose size is nothing like that of a visitor's, such as %s; "+
 			"an outage would serve those, so check whether the origin shows it a paywall or a notice", last.count, last.path))
 	}
-	return list
+	return append(list, s.addressWarnings()...)
 }

@@ -14,17 +14,15 @@ import (
 )
 
 // The stranger is admitted like any visitor. An origin may rely on the filters and guards in front of it, and show
-// everything to a request that names no user. So the stranger's request meets them as that of any outsider
+// everything to a request that names no user. So the stranger's request meets them as that of any visitor from the Internet
 // does, and it goes to the cache only if they admit it.
-
-var strangersAddress = netip.MustParseAddr(mirror.StrangersAddress)
 
 // checkAdmission returns 0 if filters and guards admit the stranger's request, and otherwise the status of their answer.
 func (s *Server) checkAdmission(ctx context.Context, in *anonymousRequest) (status int) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	fetch := &inner{ctx: ctx, cancel: cancel, handed: make(chan struct{})}
-	c, err := s.outsider(in).open(&order{mirror: s.name, method: http.MethodGet, target: in.target, inherits: true}, fetch)
+	c, err := s.strangerAsAsker(in).open(&order{mirror: s.name, method: http.MethodGet, target: in.target, inherits: true}, fetch)
 	if err != nil {
 		return http.StatusInternalServerError
 	}
@@ -50,10 +48,11 @@ func (s *Server) checkAdmission(ctx context.Context, in *anonymousRequest) (stat
 	return c.status
 }
 
-// outsider returns the stranger in the role of a handler that fetches, because such a fetch needs no socket. As a trial, it is not
+// strangerAsAsker returns the stranger in the role of a handler that fetches, because such a fetch needs no socket. As a trial, it is not
 // counted. If a handler's fetch has been the view, the stranger takes that handler's place, which would only fetch again.
-func (s *Server) outsider(in *anonymousRequest) *asker {
-	a := &asker{server: s, setup: in.setup, handler: cmp.Or(in.fetcher, new(web.Named)), guest: s.control.Outsider(strangersAddress),
+func (s *Server) strangerAsAsker(in *anonymousRequest) *asker {
+	address := netip.MustParseAddr(in.setup.AddressOfStranger())
+	a := &asker{server: s, setup: in.setup, handler: cmp.Or(in.fetcher, new(web.Named)), guest: s.control.Stranger(address),
 		fetches: new(atomic.Int32), trial: true, gzip: true, scheme: "http://", host: cmp.Or(in.fields.Get("Host"), s.name)}
 	if in.fields.Get(headerProto) == "https" {
 		a.scheme = "https://"

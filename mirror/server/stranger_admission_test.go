@@ -12,7 +12,7 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-func TestTheStrangerPassesGuardsAndFiltersAsAnOutsider(t *testing.T) {
+func TestTheStrangerPassesGuardsAndFiltersLikeAnyVisitor(t *testing.T) {
 	var closed atomic.Bool
 	guard := &script{run: func(g guest) *web.Response {
 		if strings.HasSuffix(g.URL(), "/a") && closed.Load() && g.header("Cookie") == "" {
@@ -21,7 +21,7 @@ func TestTheStrangerPassesGuardsAndFiltersAsAnOutsider(t *testing.T) {
 		return admit(0)
 	}}
 	filter := registry.FilterFunc(func(a registry.Attrs, rec *registry.Record, _ *registry.Selection) error {
-		if rec.Key.Name == "a" && closed.Load() && a.ClientIP().String() == mirror.StrangersAddress {
+		if rec.Key.Name == "a" && closed.Load() && a.ClientIP().String() == mirror.DefaultStrangerAddress {
 			return &registry.Deny{Status: http.StatusForbidden}
 		}
 		return nil

@@ -25,6 +25,7 @@ const (
 // visitor gets it. Once anybody has been told that a page is gone, no outage may bring it back. passed says that the
 // cache has not seen the answer.
 func (c *conn) heedStatus(status int, passed bool) {
+	c.noteAddressRules(status)
 	if !c.setup.Website || !c.request.reads() {
 		return
 	}

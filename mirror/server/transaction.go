@@ -25,6 +25,9 @@ type transaction struct {
 
 	selecting mirror.Fields // see [transaction.selectingFields]
 	address   []byte        // likewise
+	vouched   []byte        // the address that [conn.vouchForAddress] has put into the request
+
+	othersStatus int // of the response that the request has found for another address; 0: none
 }
 
 // judged returns the name of [appendJudged], which aliases t.scratch.

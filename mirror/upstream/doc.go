@@ -6,7 +6,7 @@
 // that list from a lookup in the node's own cache, and lets the filters choose.
 //
 // One pure function, [decide] in keeping.go, says whether a response is kept, whether it is reused, and who may get it.
-// fetch_audience.go finds the facts that widen that audience. suspect.go keeps a maintenance page from replacing content,
+// fetch_audience.go finds the facts that rule out a ticket. suspect.go keeps a maintenance page from replacing content,
 // and cache/mirror.go does the same for a list whose files nobody has fetched.
 //
 // # Files

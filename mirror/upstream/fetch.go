@@ -60,7 +60,11 @@ func (f *fetch) judge(resp *http.Response) verdict {
 	if f.hasSoleUser() {
 		o = o.ForSoleUser()
 	}
-	return judge(o, f.name, rule, status, resp.Header, time.Now(), f.seenBefore || predates(resp.Header, time.Since(f.began)))
+	v := judge(o, f.name, rule, status, resp.Header, time.Now(), f.seenBefore || predates(resp.Header, time.Since(f.began)))
+	if f.request.Private && o.HasHolder(f.ticket.Fields()) {
+		v.decision = v.forHolder()
+	}
+	return v
 }
 
 func (f *fetch) hasSoleUser() bool {
@@ -147,14 +151,8 @@ func (f *fetch) answer(ctx context.Context, resp *http.Response) (*registry.Reco
 		f.give(resp)
 		return nil, err
 	}
-	switch {
-	case f.stranger:
-		v.audience = mirror.ForOutsiders
-	case v.why == "" && v.audience == mirror.ForAddressSoFar:
-		v.audience = f.audienceOfContent(ctx, resp, confirmed)
-		if v.audience == mirror.ForOutsiders && resp.StatusCode == http.StatusUnauthorized { // other addresses may need no login
-			v.windows.TTL = 0
-		}
+	if f.stranger {
+		v.audience = mirror.ForAnybody
 	}
 	var got content
 	switch {

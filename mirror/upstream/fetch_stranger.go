@@ -39,12 +39,13 @@ const (
 // addStrangersAddress completes a request that is made for no visitor. An origin that misses a header
 // with an address falls back on the node's own, which it may trust.
 func (f *fetch) addStrangersAddress(h *mirror.Fields) {
+	address := f.options.AddressOfStranger()
 	for _, name := range append(f.ticket.Fields().Command().Addresses, "X-Forwarded-For", "X-Real-Ip") {
 		switch name = http.CanonicalHeaderKey(name); {
 		case name == "Forwarded" && !h.Has(name):
-			h.Put(name, "for="+mirror.StrangersAddress)
+			h.Put(name, "for="+mirror.ForwardedNode(address))
 		case name != "Forwarded" && httpguts.ValidHeaderFieldName(name) && mirror.MayCarryAddress(name):
-			h.Put(name, mirror.StrangersAddress)
+			h.Put(name, address)
 		}
 	}
 }

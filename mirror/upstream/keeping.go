@@ -80,10 +80,16 @@ func decide(f facts) (d decision) {
 		d.audience = mirror.ForRevalidation
 	case (f.once || d.lastCopy) && !f.noTicket && !f.credential && d.reuse != reuseByRule:
 		d.audience = mirror.ForOneRequest
-	case f.content:
-		d.audience = mirror.ForAddressSoFar
 	default:
 		d.audience = mirror.ForAddress
+	}
+	return d
+}
+
+// forHolder lets a response follow the credential in its name to any address, since the holder has had it.
+func (d decision) forHolder() decision {
+	if d.audience == mirror.ForAddress {
+		d.audience = mirror.ForAll
 	}
 	return d
 }

@@ -7,7 +7,7 @@ import (
 )
 
 func TestDecide(t *testing.T) {
-	const all, address, untried, ticket = mirror.ForAll, mirror.ForAddress, mirror.ForAddressSoFar, mirror.ForOneRequest
+	const all, address, ticket = mirror.ForAll, mirror.ForAddress, mirror.ForOneRequest
 	private := decision{why: mirror.ReasonPrivate}
 	for f, want := range map[facts]decision{
 		{}:                             {reuse: reuseByHeaders, audience: address},
@@ -28,10 +28,10 @@ func TestDecide(t *testing.T) {
 		{once: true, credential: true}: {reuse: reuseByHeaders, audience: address},
 		{noStore: true, content: true}: {lastCopy: true, reuse: reuseNever, audience: ticket},
 
-		{content: true, implied: true}:                                           {reuse: reuseByRule, audience: untried},
-		{content: true, noTicket: true, session: true}:                           {lastCopy: true, reuse: reuseNever, audience: untried},
-		{content: true, noTicket: true, noStore: true, lasts: true}:              {lastCopy: true, reuse: reuseNever, audience: untried},
-		{content: true, noTicket: true, private: true, ruled: true, lasts: true}: {lastCopy: true, reuse: reuseNever, audience: untried},
+		{content: true, implied: true}:                                           {reuse: reuseByRule, audience: address},
+		{content: true, noTicket: true, session: true}:                           {lastCopy: true, reuse: reuseNever, audience: address},
+		{content: true, noTicket: true, noStore: true, lasts: true}:              {lastCopy: true, reuse: reuseNever, audience: address},
+		{content: true, noTicket: true, private: true, ruled: true, lasts: true}: {lastCopy: true, reuse: reuseNever, audience: address},
 
 		{website: true, noTicket: true}:               {reuse: reuseByHeaders, audience: mirror.ForRevalidation},
 		{website: true, lasts: true}:                  {reuse: reuseByHeaders, audience: all},

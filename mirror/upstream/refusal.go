@@ -58,7 +58,6 @@ func (s *Source) noteRefusal(req *request, resp response) bool {
 		r.Accepted(time.Now())
 		r.forbidden.NoteServed(req.url.Path)
 	case resp.to.fields.Get("Authorization") != req.fields.Get("Authorization"): // a realm has accepted the login
-	case req.fields.Get(forwardedFor) == mirror.StrangersAddress: // the origin may only refuse that address
 	case !isRefusal(headers.Status(resp.Response())) || !s.onlyOwnCredential(req.fields):
 	case resp.StatusCode == http.StatusUnauthorized, req.onlyReads() && r.forbidden.NoteForbidden(req.url.Path):
 		s.beginRefusal(req.fields, resp.StatusCode)

@@ -32,6 +32,8 @@ func (f *fetch) suspicionOf(resp *http.Response, stored bool) suspicion {
 	kind := f.options.ContentOf(f.request.Target)
 	hasCopy := f.held != nil && f.heldHead.Status == http.StatusOK
 	switch status := resp.StatusCode; {
+	case !stored && faultsRequest(status): // on any path, or one client's overlong header would cost all their copy
+		return suspect
 	case kind == mirror.ContentNone:
 		return noSuspicion
 	case saysNothing(status) && (hasCopy || !stored):
@@ -103,6 +105,11 @@ func saysNothing(status int) bool {
 	gives := status == http.StatusOK || status == http.StatusNonAuthoritativeInfo
 	barred := status == http.StatusPaymentRequired || status == http.StatusLocked
 	return !gives && !barred && !mirror.IsRefusal(status) && !mirror.IsRedirect(status) && !mirror.IsFailure(status)
+}
+
+// faultsRequest reports whether a status blames the form of a request, as 400, 406 and 431 do.
+func faultsRequest(status int) bool {
+	return status >= http.StatusBadRequest && status < http.StatusInternalServerError && saysNothing(status)
 }
 
 // changesType reports whether a response has another media type than the copy, without a sign that the

@@ -30,7 +30,7 @@ const (
 	OtherHeaders                  // by headers outside the key, such as the address or the language
 	OtherFormat                   // by Accept, or as a HEAD does from a GET
 	OtherAudience                 // it is a public copy, and the answer was for a visitor of a web site alone
-	OtherTenant                   // by the host, or by a header that may say who asks
+	OtherTenant                   // by the host, by a header that may say who asks, or by the address with which it stays
 	OtherURL                      // by its URL; it has the same credential
 )
 
@@ -42,6 +42,7 @@ type Held struct {
 	OnlyInOutage bool // it has no TTL
 	Unserved     bool // no client gets it unless the origin has just confirmed it
 	StaysUsable  bool // a write does not spoil it for an outage: it is a web site's, or a list to which the write only adds
+	Uncheckable  bool // no stranger may ask for it, and the node repeats no client's request
 }
 
 // An Effect is what an answer does to a stored response.
@@ -53,7 +54,7 @@ const (
 	Prevail                 // it stays, and the answer is not stored
 	MoveAside               // it stays under a key for its own headers
 	Outdate                 // it stays for an outage, unless a site's stranger then finds that its page has changed
-	Verify                  // the origin is asked for it without the client's headers, and it goes unless that brings content
+	Verify                  // the stranger asks for it, and it goes unless that brings content
 	Purge                   // it goes on all nodes
 )
 
@@ -87,7 +88,7 @@ func Apply(got Answer, held Held) Effect {
 		return Prevail
 	case got == Private && held.Relation == OtherAudience: // that is what a public copy is for
 		return Keep
-	case held.Relation == SameRequest, got == Gone && held.Relation == OtherAudience:
+	case held.Relation == SameRequest, held.Uncheckable, got == Gone && held.Relation == OtherAudience:
 		return Purge
 	}
 	return Verify // the origin may only dislike this client, or lack its format

@@ -46,6 +46,7 @@ func TestWhatAnAnswerDoesToOtherResponses(t *testing.T) {
 		"unless the origin may have ignored it":    {v.Deleting, v.Held{StaysUsable: true}, v.Verify},
 		"which only a site does":                   {v.Deleting, v.Held{}, v.Purge},
 		"what nobody gets needs no check":          {v.Refused, v.Held{Relation: v.OtherHeaders, Unserved: true}, v.Keep},
+		"without a stranger, nobody checks":        {v.Refused, v.Held{Relation: v.OtherFormat, Uncheckable: true}, v.Purge},
 		"a 404 purges a redirect":                  {v.Gone, v.Held{Kind: v.Redirect}, v.Purge},
 		"a user's redirect leaves the public one":  {v.Redirected, v.Held{Kind: v.Redirect, Relation: v.OtherAudience}, v.Keep},
 		"a further storage host leaves a file":     {v.Moved, v.Held{Kind: v.Data, FromStorage: true}, v.Prevail},

@@ -18,8 +18,8 @@ type Mirror interface {
 	// Connect counts a connection, whose present request is always in head. It returns
 	// nil if the connection is beyond the limits.
 	Connect(raw net.Conn, secure bool, head Head) Guest
-	// Outsider returns a guest like that of [Guest.Fork] for a client that has an address, and no connection or token.
-	Outsider(address netip.Addr) Guest
+	// Stranger returns a guest like that of [Guest.Fork] for a client that has an address, and no connection or token.
+	Stranger(address netip.Addr) Guest
 }
 
 // A HostMatch says what the header Host of a request has to do with its mirror.
@@ -63,6 +63,11 @@ type Guest interface {
 	Stream(raw net.Conn, head Head) Guest
 	// FromTrustedProxy reports whether the connection is from one of http.trusted_proxies.
 	FromTrustedProxy() bool
+	// Sender returns the address from which the request is known to come: the peer's, or the one that trusted proxies
+	// name. isFirstHop says that they name it, and nobody before it. Logs show this address, which no client can hide.
+	Sender() (address netip.Addr, isFirstHop bool)
+	// SetClientIP has ClientIP return another address than the sender's, until the next request.
+	SetClientIP(address netip.Addr)
 	// ListsHost reports whether http.hosts has a value of the header Host.
 	ListsHost(host string) bool
 	// Reaches reports whether a token of the data port may read anything of a mirror.
