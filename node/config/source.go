@@ -62,6 +62,7 @@ func (s Source) decode(text []byte) (cfg *Config, warnings []string, m *strictya
 	warnings = applyEnviron(m, cfg, environ)
 	applySets(m, cfg, sets)
 	s.Origin.addToken(m, cfg)
+	s.Origin.addProxies(m, cfg)
 	cfg.unwrapFiles()
 	warnings = append(warnings, cfg.homeWarnings()...)
 	if cfg.Node.RelativeTo == relativeToFile {

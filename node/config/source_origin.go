@@ -13,6 +13,7 @@ import (
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/base/strictyaml"
 	"github.com/edgecache/edgecache/internal/base/textfile"
+	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/mirror"
 )
@@ -25,7 +26,7 @@ const (
 )
 
 // An Origin has the flags that describe a mirror beside the registries of the file. Apart from
-// the last, each sets the mirror's key of the same name, unless it is empty.
+// the last two, each sets the mirror's key of the same name, unless it is empty.
 type Origin struct {
 	Address string // "": there is no such mirror
 
@@ -36,7 +37,8 @@ type Origin struct {
 
 	Balance bool
 
-	ClientTokenFile string // has the token with which clients read
+	ClientTokenFile string   // has the token with which clients read
+	TrustedProxies  []string // are added to http.trusted_proxies
 }
 
 // setRegistries applies the settings that replace the whole list `registries`, which would later take
@@ -139,4 +141,15 @@ func (f Origin) addToken(m *strictyaml.Mistakes, c *Config) {
 	}
 	c.HTTP.Tokens = append(c.HTTP.Tokens, httpd.Token{Name: clientsName, SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(secret))),
 		Scopes: []string{"read"}, Read: []string{originName}})
+}
+
+// addProxies adds the trusted proxies to those that the file, the environment and --set have given.
+func (f Origin) addProxies(m *strictyaml.Mistakes, c *Config) {
+	for _, network := range f.TrustedProxies {
+		if _, err := addresses.ParseNetwork(network); err != nil {
+			m.Add("", "--trusted-proxy: %q: an address or a network like 10.1.0.0/16 expected", network)
+			continue
+		}
+		c.HTTP.TrustedProxies = append(c.HTTP.TrustedProxies, network)
+	}
 }

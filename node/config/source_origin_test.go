@@ -30,6 +30,17 @@ func TestTheFlagsOfAnOriginSetItsKeys(t *testing.T) {
 	}
 }
 
+func TestTheFlagForATrustedProxyAddsToTheList(t *testing.T) {
+	flags := Origin{Address: "https://127.0.0.1:1", TrustedProxies: []string{"10.1.0.0/16"}}
+	cfg, _, err := Source{Origin: flags, Sets: []string{"http.trusted_proxies=[10.0.0.1]"}}.Load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := fmt.Sprint(cfg.HTTP.TrustedProxies); got != "[10.0.0.1 10.1.0.0/16]" {
+		t.Error(got)
+	}
+}
+
 func TestAWrongFlagOfAnOriginSaysWhatWouldBeRightAndShowsNoSecret(t *testing.T) {
 	t.Setenv("OF_THE_NODE", "hunter2")
 	for want, flags := range map[string]Origin{
@@ -38,6 +49,7 @@ func TestAWrongFlagOfAnOriginSaysWhatWouldBeRightAndShowsNoSecret(t *testing.T) 
 		"the path of a file expected":                                   {ClientTokenFile: "hunter2"},
 		"${env.NAME} or ${file.PATH} expected":                          {Headers: []string{"Authorization: Bearer hunter2"}},
 		"a name, a colon and a value expected":                          {Headers: []string{"hunter2"}},
+		`--trusted-proxy: "lb": an address or a network`:                {TrustedProxies: []string{"lb"}},
 		"A is given twice":                                              {Headers: []string{"a: hunter2", "A: 2"}},
 		"--hosts: registries[0].hosts[0]":                               {Hosts: []string{"files.example"}},
 	} {

@@ -32,6 +32,7 @@ func ConfigFlags(c *cobra.Command, s *config.Source) {
 	ofOrigin.StringArrayVar(&o.Handlers, "handler", nil, "script, module or folder of a Cloudflare Worker that answers the mirror's requests; repeatable")
 	ofOrigin.StringVar(&o.ClientTokenFile, "client-token-file", "", "file with a token that clients need to read through the mirror, or '${env.NAME}'")
 	ofOrigin.StringArrayVar(&o.PurgeFrom, "purge-from", nil, "address or network of an application whose PURGE requests need no token; repeatable")
+	ofOrigin.StringSliceVar(&o.TrustedProxies, "trusted-proxy", nil, "address or network of a load balancer that sets X-Forwarded-For itself; repeatable")
 	c.Flags().AddFlagSet(ofOrigin)
 	_ = c.RegisterFlagCompletionFunc("profile", cobra.FixedCompletions(config.Profiles(), cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	c.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
