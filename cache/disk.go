@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/scratch"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/base/seeded"
 	"github.com/edgecache/edgecache/internal/base/workers"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
@@ -88,7 +89,7 @@ type write struct {
 
 func newDisk(c *core, r *refresher, s Store) *disk {
 	d := &disk{core: c, refresher: r, store: s, wake: make(chan struct{}, 1), drained: make(chan struct{}, 1),
-		quit: make(chan struct{}), loaded: make(chan struct{}), lacking: lacking{seed: maphash.MakeSeed()}, unlisted: map[registry.Key]time.Duration{},
+		quit: make(chan struct{}), loaded: make(chan struct{}), lacking: lacking{hasher: seeded.NewHasher()}, unlisted: map[registry.Key]time.Duration{},
 		pending: map[registry.Key]*write{}, writing: map[registry.Key]*write{}, readsByKey: map[registry.Key]*diskRead{}}
 	d.responseReads, d.detours = make(chan struct{}, maxResponseReads), make(chan struct{}, maxDetours)
 	c.mem.evicted = &evictedSince{seed: maphash.MakeSeed()}

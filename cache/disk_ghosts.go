@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/scratch"
+	"github.com/edgecache/edgecache/internal/base/seeded"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -52,9 +53,9 @@ const (
 
 // ghosts are protected by the order lock.
 type ghosts struct {
-	disk  *disk
-	seed  maphash.Seed
-	byKey map[ghostKey]ghost
+	disk   *disk
+	hasher seeded.Hasher
+	byKey  map[ghostKey]ghost
 
 	// A copy without a ghost entry is believed only if it was fetched from the position first on, and
 	// confirmed after the floor of its registry. A floor stands in for the ghost entries that found no room.
@@ -72,11 +73,11 @@ type ghostKey uint64
 func (k ghostKey) floor() uint8 { return uint8(k) }
 
 func (gs *ghosts) keyOf(k registry.Key) ghostKey {
-	return ghostKey(maphash.Comparable(gs.seed, k)<<8 | maphash.String(gs.seed, k.Registry)&math.MaxUint8)
+	return ghostKey(gs.hasher.Pair(k.Registry, k.Name)<<8 | gs.hasher.String(k.Registry)&math.MaxUint8)
 }
 
 func newGhosts(d *disk, first registry.Position) *ghosts {
-	gs := &ghosts{disk: d, seed: maphash.MakeSeed(), byKey: map[ghostKey]ghost{}, first: first}
+	gs := &ghosts{disk: d, hasher: seeded.NewHasher(), byKey: map[ghostKey]ghost{}, first: first}
 	at := d.moment()
 	gs.origin = at.origin()
 	gs.raiseFloorsLocked(at.cache)
@@ -100,10 +101,12 @@ func (gs *ghosts) noteMomentLocked(at moment) {
 	}
 }
 
+var digestSeed = maphash.MakeSeed()
+
 // digest identifies the record of an entry, and the position of its fetch. It is never zero.
 func (gs *ghosts) digest(rec *registry.Record, asOf registry.Position) entryDigest {
 	var word [8]byte
-	binary.LittleEndian.PutUint64(word[:], 1|maphash.Comparable(gs.seed, struct {
+	binary.LittleEndian.PutUint64(word[:], 1|maphash.Comparable(digestSeed, struct {
 		index, content uint64
 		asOf           registry.Position
 		directives     registry.Freshness

@@ -3,7 +3,6 @@ package cache
 import (
 	"context"
 	"encoding/binary"
-	"hash/maphash"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/precedence"
+	"github.com/edgecache/edgecache/internal/base/seeded"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -559,7 +559,7 @@ func (d *disk) hangsAt(r *diskRead) time.Duration {
 
 // A doorkeeper has hashes of the keys that were lately left on disk. Each new one overwrites another.
 type doorkeeper struct {
-	seed   maphash.Seed
+	hasher seeded.Hasher
 	hashes []uint32
 }
 
@@ -569,9 +569,9 @@ const bytesPerHash = 32 << 10
 // slotLocked returns the slot of a key, and the hash that stands for the key there.
 func (dk *doorkeeper) slotLocked(k registry.Key, memory uint64) (*uint32, uint32) {
 	if n := int(memory/bytesPerHash) + 1; len(dk.hashes) != n {
-		*dk = doorkeeper{maphash.MakeSeed(), make([]uint32, n)}
+		*dk = doorkeeper{seeded.NewHasher(), make([]uint32, n)}
 	}
-	hash := maphash.Comparable(dk.seed, k)
+	hash := dk.hasher.Pair(k.Registry, k.Name)
 	return &dk.hashes[hash>>32*uint64(len(dk.hashes))>>32], uint32(hash)
 }
 
@@ -619,12 +619,12 @@ func (d *disk) admitLeft(u *upstream, name string) {
 // looks up the name again, so searches the disk once. The filter of a store cannot take
 // its place: that lets some keys through, and is not there at the start.
 type lacking struct {
-	seed   maphash.Seed
+	hasher seeded.Hasher
 	hashes [1024]uint64
 }
 
 func (l *lacking) slot(k registry.Key) (slot *uint64, hash uint64) {
-	hash = maphash.Comparable(l.seed, k)
+	hash = l.hasher.Pair(k.Registry, k.Name)
 	return &l.hashes[hash%uint64(len(l.hashes))], hash
 }
 

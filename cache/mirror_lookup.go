@@ -3,7 +3,6 @@ package cache
 import (
 	"context"
 	"errors"
-	"hash/maphash"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
+	"github.com/edgecache/edgecache/internal/base/seeded"
 	"github.com/edgecache/edgecache/internal/base/silence"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/variant"
@@ -604,7 +604,7 @@ type shownHeaders struct {
 	mu       sync.Mutex // protects the fields below; the lists have the most recent last
 	list     []shownSpelling
 	selected []shownSpelling // each with a selection
-	seed     maphash.Seed
+	hasher   seeded.Hasher
 	buckets  []uint64 // by the hash of a URL, the bits of its spellings; nil before the first note
 }
 
@@ -618,7 +618,7 @@ func (s *shownHeaders) note(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.buckets == nil {
-		s.seed, s.buckets = maphash.MakeSeed(), make([]uint64, shownBuckets)
+		s.hasher, s.buckets = seeded.NewHasher(), make([]uint64, shownBuckets)
 	}
 	s.list = s.addLocked(s.list, mirror.Spelling(name))
 	if selected := mirror.UpToSelection(name); selected != "" {
@@ -628,7 +628,7 @@ func (s *shownHeaders) note(name string) {
 
 func (s *shownHeaders) addLocked(list []shownSpelling, spelling string) []shownSpelling {
 	url, text, _ := strings.Cut(spelling, "#")
-	added := shownSpelling{text, 1 << (maphash.String(s.seed, text) % 64)}
+	added := shownSpelling{text, 1 << (s.hasher.String(text) % 64)}
 	*s.bucketLocked(url) |= added.bit
 	if at := slices.Index(list, added); at >= 0 || len(list) == maxShown {
 		list = slices.Delete(list, max(at, 0), max(at, 0)+1)
@@ -637,7 +637,7 @@ func (s *shownHeaders) addLocked(list []shownSpelling, spelling string) []shownS
 }
 
 func (s *shownHeaders) bucketLocked(url string) *uint64 {
-	return &s.buckets[maphash.String(s.seed, url)%shownBuckets]
+	return &s.buckets[s.hasher.String(url)%shownBuckets]
 }
 
 // of returns the spellings that a URL, which ends with its #, may have.

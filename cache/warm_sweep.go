@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/cache/internal/refreshpolicy"
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/base/seeded"
 	"github.com/edgecache/edgecache/registry"
 	"golang.org/x/sync/semaphore"
 )
@@ -625,7 +625,7 @@ func (s *sweeper) checkOne(u *upstream) {
 	}
 	copies, healthy, ofAll := s.unconfirmed(u, s.now())
 	if len(copies) > 0 && (2*healthy > ofAll || u.warm.estimate.Load() != nil) {
-		s.fetch(u.ctx, u, inRandomOrder(copies)[0].name, s.now())
+		s.fetch(u.ctx, u, inRandomOrder(copies, s.now())[0].name, s.now())
 	}
 }
 
@@ -635,7 +635,7 @@ func (s *sweeper) spotCheck(u *upstream) (isWhole bool) {
 	copies, _, _ := s.unconfirmed(u, began)
 	var lost, weighed float64
 	var compared, swung, vanishing int
-	for _, c := range inRandomOrder(copies)[:min(len(copies), spotCheckSize)] {
+	for _, c := range inRandomOrder(copies, began)[:min(len(copies), spotCheckSize)] {
 		if out := s.fetch(u.ctx, u, c.name, began); out.err != nil && out.err.NameOnly {
 			continue
 		} else if out.err != nil {
@@ -698,9 +698,12 @@ func (s *sweeper) unconfirmed(u *upstream, before time.Duration) (copies []spare
 
 // inRandomOrder gives each healthy instance the same chance to bring its service to the front. The
 // mean of the shares that the first services have lost then estimates the share of all instances.
-func inRandomOrder(copies []spareCopy) []spareCopy {
+// The copies come in the order of a map, so each draws its number by a hash of its name and the time.
+func inRandomOrder(copies []spareCopy, now time.Duration) []spareCopy {
+	hasher, salt := seeded.NewHasher(), now.String()
 	for i := range copies {
-		copies[i].rank = rand.ExpFloat64() / float64(max(copies[i].healthy, 1))
+		uniform := float64(hasher.Pair(salt, copies[i].name)) / math.MaxUint64
+		copies[i].rank = -math.Log(uniform) / float64(max(copies[i].healthy, 1))
 	}
 	slices.SortFunc(copies, func(a, b spareCopy) int { return cmp.Compare(a.rank, b.rank) })
 	return copies

@@ -65,7 +65,7 @@ func (c *client) ClientZone() string {
 }
 
 func (s *Server) newWorker() *worker {
-	return &worker{s: s, random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), client: client{zone: s.o.Zone}}
+	return &worker{s: s, random: rand.New(rand.NewPCG(s.random.Uint64(), s.random.Uint64())), client: client{zone: s.o.Zone}}
 }
 
 // An outcome says what became of a query.

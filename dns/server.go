@@ -16,6 +16,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/edgecache/edgecache/internal/base/seeded"
 	"github.com/edgecache/edgecache/internal/model/datacenter"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/model/unmatched"
@@ -33,7 +34,8 @@ type Server struct {
 	ports   registry.Owner                   // of the layout with all endpoints, which only queries for named ports make
 	read    registry.Owner                   // of the layout that is kept with each record
 
-	asked unmatched.Patterns[string] // the domains that are not there by default
+	asked  unmatched.Patterns[string] // the domains that are not there by default
+	random seeded.Source              // seeds the shuffles of the workers
 
 	guests    guests
 	resolvers *forwarder // for names outside of the domains

@@ -3,7 +3,6 @@ package store
 import (
 	"bytes"
 	"errors"
-	"hash/maphash"
 	"math/bits"
 	"sync/atomic"
 	"unsafe"
@@ -11,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/edgecache/edgecache/internal/base/lowprio"
+	"github.com/edgecache/edgecache/internal/base/seeded"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -31,13 +31,13 @@ const (
 
 // A keyFilter is a Bloom filter that has all bits of a key in one word.
 type keyFilter struct {
-	seed  maphash.Seed
-	words []atomic.Uint64 // their number is a power of two
+	hasher seeded.Hasher
+	words  []atomic.Uint64 // their number is a power of two
 }
 
 func newKeyFilter(keys int64) *keyFilter {
 	words := min(max(keys/keysPerWord, leastWords), mostWords)
-	return &keyFilter{maphash.MakeSeed(), make([]atomic.Uint64, 1<<bits.Len64(uint64(words-1)))}
+	return &keyFilter{seeded.NewHasher(), make([]atomic.Uint64, 1<<bits.Len64(uint64(words-1)))}
 }
 
 func (f *keyFilter) place(hash uint64) (word *atomic.Uint64, mask uint64) {
@@ -47,7 +47,7 @@ func (f *keyFilter) place(hash uint64) (word *atomic.Uint64, mask uint64) {
 // addKey also adds the key's stem, which the variants of a response share.
 func (f *keyFilter) addKey(key []byte) {
 	for _, part := range [...][]byte{key, stemOf(key)} {
-		word, mask := f.place(maphash.Bytes(f.seed, part))
+		word, mask := f.place(f.hasher.Bytes(part))
 		word.Or(mask)
 	}
 }
@@ -82,7 +82,7 @@ func (fs *keyFilters) lacks(key []byte) bool {
 	if f == nil {
 		return false
 	}
-	word, mask := f.place(maphash.Bytes(f.seed, key))
+	word, mask := f.place(f.hasher.Bytes(key))
 	return word.Load()&mask != mask
 }
 

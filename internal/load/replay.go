@@ -2,10 +2,11 @@ package load
 
 import (
 	"cmp"
-	"hash/maphash"
 	"maps"
 	"sync"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/base/seeded"
 )
 
 // A Pass says what a cache made of the reads in one pass over a list.
@@ -33,7 +34,7 @@ const mostFollowed = 1 << 18
 // of the log each URL was fetched, and counts the hits that came after the TTL by
 // that clock. Of very many URLs it follows a sample, chosen by their hash.
 type replay struct {
-	seed maphash.Seed
+	hasher seeded.Hasher
 
 	mu      sync.Mutex // protects the fields below
 	pass    Pass
@@ -46,7 +47,7 @@ type replay struct {
 }
 
 func newReplay() *replay {
-	return &replay{pass: Pass{NotStored: map[string]uint64{}, StoredStatuses: map[int]uint64{}}, seed: maphash.MakeSeed(), fetched: map[uint64]time.Duration{}}
+	return &replay{pass: Pass{NotStored: map[string]uint64{}, StoredStatuses: map[int]uint64{}}, hasher: seeded.NewHasher(), fetched: map[uint64]time.Duration{}}
 }
 
 // count counts a request. q is nil for a name, and a if the request failed and left no copy.
@@ -89,7 +90,7 @@ func (r *replay) count(q *request, method, host string, a *answer) {
 		r.pass.Copies++
 	}
 	if q != nil && q.logged {
-		r.followLocked(maphash.Comparable(r.seed, [2]string{host, q.target}), q.at, a)
+		r.followLocked(r.hasher.Pair(host, q.target), q.at, a)
 	}
 }
 

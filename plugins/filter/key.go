@@ -2,10 +2,10 @@ package filter
 
 import (
 	"encoding/binary"
-	"hash/maphash"
 	"math/bits"
 	"slices"
 
+	"github.com/edgecache/edgecache/internal/base/seeded"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -26,8 +26,8 @@ func keySlotsOf(n *guest.Needs) []slot {
 // client could look for two requests with the same key, and get one answered
 // with the verdict for the other.
 var (
-	seeds   = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
-	secrets = key{maphash.String(seeds[0], "secret"), maphash.String(seeds[1], "secret")}
+	hashers = [2]seeded.Hasher{seeded.NewHasher(), seeded.NewHasher()}
+	secrets = key{hashers[0].String("secret"), hashers[1].String("secret")}
 )
 
 // A key is a hash, with 128 bits, of everything on which a verdict depends
@@ -52,7 +52,7 @@ func (k key) string(s string) key {
 	var a, b uint64
 	switch n := len(s); {
 	case n > 16:
-		a, b = maphash.String(seeds[0], s), maphash.String(seeds[1], s)
+		a, b = hashers[0].String(s), hashers[1].String(s)
 	case n >= 8: // the first and the last eight bytes, which may overlap
 		a, b = word(s), word(s[n-8:])
 	case n >= 4:
@@ -70,7 +70,7 @@ func half(s string) uint32 {
 
 func word(s string) uint64 { return uint64(half(s)) | uint64(half(s[4:]))<<32 }
 
-var keyStart = key{maphash.String(seeds[0], "edgecache"), maphash.String(seeds[1], "edgecache")}
+var keyStart = key{hashers[0].String("edgecache"), hashers[1].String("edgecache")}
 
 // keyOf returns the key of a call.
 func (g *generation) keyOf(attrs registry.Attrs, sel *registry.Selection) key {

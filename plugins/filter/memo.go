@@ -2,10 +2,11 @@ package filter
 
 import (
 	"iter"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"unsafe"
+
+	"github.com/edgecache/edgecache/internal/base/seeded"
 )
 
 // A memo has room for memoResults of its largest results, but for no fewer bytes than
@@ -25,6 +26,7 @@ const (
 type memo[V any] struct {
 	buckets atomic.Pointer[[]atomic.Pointer[memoized[V]]] // their number is a power of two; nil: it is empty
 	full    atomic.Bool
+	random  seeded.Source
 
 	mu                    sync.Mutex // protects the fields below, and changes of the buckets
 	count, bytes, largest int32
@@ -55,7 +57,7 @@ func bucketOf[B any](buckets []B, k key) *B { return &buckets[k[0]&uint64(len(bu
 func (m *memo[V]) isEmpty() bool { return m.buckets.Load() == nil }
 
 // takes reports whether the caller should put a new result.
-func (m *memo[V]) takes() bool { return !m.full.Load() || rand.N(memoTurnover) == 0 }
+func (m *memo[V]) takes() bool { return !m.full.Load() || m.random.Below(memoTurnover) == 0 }
 
 // put keeps a result that refers to so many bytes, and returns by how many the memo
 // has grown. That may be negative.
@@ -87,7 +89,7 @@ func (e *memoized[V]) link(buckets []atomic.Pointer[memoized[V]]) {
 // evictLocked drops the first result of a random bucket, if that has any.
 func (m *memo[V]) evictLocked() {
 	buckets := *m.buckets.Load()
-	b := &buckets[rand.N(len(buckets))]
+	b := &buckets[m.random.Below(uint64(len(buckets)))]
 	if e := b.Load(); e != nil {
 		b.Store(e.next)
 		m.count, m.bytes = m.count-1, m.bytes-e.size

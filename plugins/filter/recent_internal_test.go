@@ -13,13 +13,13 @@ func TestWhatCameOnceIsNotRemembered(t *testing.T) {
 func TestSomeRequestsAreRememberedIfFarTooManyComeInTurn(t *testing.T) {
 	r, e, found := new(recent), &entryFrame{}, 0
 	for range 2 {
-		for n := range uint64(12 * len(r)) {
+		for n := range uint64(12 * len(r.places)) {
 			if r.again(keyStart.mix(n), e) {
 				found++
 			}
 		}
 	}
-	if found < len(r)/8 {
-		t.Errorf("%d requests were remembered in %d places", found, len(r))
+	if found < len(r.places)/8 {
+		t.Errorf("%d requests were remembered in %d places", found, len(r.places))
 	}
 }

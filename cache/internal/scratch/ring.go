@@ -11,11 +11,11 @@ import (
 	"crypto/cipher"
 	"crypto/rand"
 	"encoding/binary"
-	"hash/maphash"
 	mathrand "math/rand/v2"
 	"slices"
 	"sync/atomic"
 
+	"github.com/edgecache/edgecache/internal/base/seeded"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -64,7 +64,7 @@ type Ring struct {
 	end     atomic.Int64
 	writers atomic.Int32
 
-	seed    maphash.Seed
+	hasher  seeded.Hasher
 	buckets [][ways]Place
 }
 
@@ -80,7 +80,7 @@ func New(file File, size, indexBytes int64) (*Ring, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Ring{file: file, size: size / unit * unit, aead: aead, seed: maphash.MakeSeed(),
+	return &Ring{file: file, size: size / unit * unit, aead: aead, hasher: seeded.NewHasher(),
 		buckets: make([][ways]Place, max(indexBytes/ways/placeBytes, 1))}, nil
 }
 
@@ -139,7 +139,7 @@ func layOut(p Place, b []byte) (sealed, nonce []byte) {
 
 // slotOf returns the slot that has the tag of a key, or else the one with the oldest value.
 func (r *Ring) slotOf(k registry.Key) (slot *Place, tag Place, found bool) {
-	hash := maphash.Comparable(r.seed, k)
+	hash := r.hasher.Pair(k.Registry, k.Name)
 	bucket, tag := &r.buckets[hash>>32*uint64(len(r.buckets))>>32], Place(hash&tagMask)
 	slot = &bucket[0]
 	for i, p := range bucket {

@@ -2,11 +2,12 @@ package traffic
 
 import (
 	"cmp"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/base/seeded"
 )
 
 const (
@@ -42,9 +43,10 @@ type Read struct {
 // slot replaces the one in it with the chance 1/n, and the slot weighs n. Every request so has the
 // expected weight 1, and keeps that when an earlier period is thinned.
 type sample struct {
-	began time.Time
-	next  atomic.Uint64
-	slots []slot // a power of two
+	began  time.Time
+	next   atomic.Uint64
+	random seeded.Source
+	slots  []slot // a power of two
 	// weights has those of the slots. Most requests touch nothing else, and so few bytes stay in the processor's cache.
 	weights []atomic.Uint64
 
@@ -69,7 +71,7 @@ func newSample(size int) *sample {
 
 func (s *sample) add(r *Request, describe func()) {
 	i := s.next.Add(1) & uint64(len(s.slots)-1)
-	if chosen := rand.Uint64N(s.weights[i].Add(1)) == 0; !chosen {
+	if chosen := s.random.Below(s.weights[i].Add(1)) == 0; !chosen {
 		return
 	}
 	to := &s.slots[i]
@@ -161,20 +163,20 @@ func (s *sample) thinLocked() {
 		if total <= len(s.slots) {
 			return
 		}
-		s.periods[densest] = halved(s.periods[densest])
+		s.periods[densest] = s.halved(s.periods[densest])
 	}
 }
 
 // halved keeps one of each two neighbours, with a chance in proportion to its weight, and gives it the weight of both.
 // Neighbours have the same outcome where they can, so the share of misses is not left to chance.
-func halved(reads []Read) []Read {
+func (s *sample) halved(reads []Read) []Read {
 	slices.SortStableFunc(reads, func(a, b Read) int { return cmp.Compare(a.Outcome, b.Outcome) })
 	kept := make([]Read, 0, (len(reads)+1)/2)
 	for pair := range slices.Chunk(reads, 2) {
 		one := pair[0]
 		if len(pair) == 2 {
 			both := one.Weight + pair[1].Weight
-			if rand.Uint64N(both) >= one.Weight {
+			if s.random.Below(both) >= one.Weight {
 				one = pair[1]
 			}
 			one.Weight = both

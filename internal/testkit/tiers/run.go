@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+
+	"github.com/edgecache/edgecache/internal/base/seeded"
 )
 
 // run runs a `go test -json`, keeps its events in a new file in folder, and prints them
@@ -34,7 +36,11 @@ func run(out io.Writer, folder string, command []string) error {
 	for pkg := range p.held { // the go command was killed
 		p.flush(pkg)
 	}
-	return errors.Join(err, events.Close(), cmd.Wait(), kept.Close())
+	err = errors.Join(err, events.Close(), cmd.Wait(), kept.Close())
+	if err != nil {
+		fmt.Fprintf(out, "the samplers and hashes of these tests had the seed %s=%s\n", seeded.Variable, seeded.OfTests())
+	}
+	return err
 }
 
 // A printer turns events back into the usual output of `go test`.

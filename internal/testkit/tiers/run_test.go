@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/edgecache/edgecache/internal/base/seeded"
 )
 
 // The events come from the real go command, so the test notices if their form changes.
@@ -26,12 +28,13 @@ func TestCrash(t *testing.T) { t.Log("last words"); go panic("the crash"); selec
 	if err := os.CopyFS(dir, module); err != nil {
 		t.Fatal(err)
 	}
+	t.Setenv(seeded.Variable, "7")
 	var out strings.Builder
 	err := run(&out, filepath.Join(kept, "test"), []string{"go", "test", "-C", dir, "-json", "-vet=off", "./..."})
 	if _, ok := errors.AsType[*exec.ExitError](err); !ok {
 		t.Errorf("the run ended with %v, and not with the failure of go test", err)
 	}
-	for _, want := range []string{"ok  \tm/good\t", "--- FAIL: TestBad/part", "the failure", "last words", "the crash", "FAIL\tm/bad\t", "undefined: unknown", "FAIL\tm/broken"} {
+	for _, want := range []string{"ok  \tm/good\t", "--- FAIL: TestBad/part", "the failure", "last words", "the crash", "FAIL\tm/bad\t", "undefined: unknown", "FAIL\tm/broken", "EDGECACHE_TEST_SEED=7"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the output lacks %q:\n%s", want, &out)
 		}
