@@ -24,14 +24,11 @@ type drill struct {
 	nodes  []*cache.Cache
 	each   func(i int) // may be nil
 
-	ledgers map[*cache.Cache][]*traffic.Ledger
+	ledgers map[*cache.Cache]*traffic.Ledger
 	sent    int
 }
 
 const tailNames = 3000
-
-// samples is how many ledgers count each read. Each draws its sample by chance, which moves one forecast by some points.
-const samples = 4
 
 func longTail(format string) func(int) string {
 	zipf := rand.NewZipf(rand.New(rand.NewPCG(1, 2)), 1.01, 1, tailNames-1)
@@ -85,13 +82,13 @@ func (d *drill) asLeaf() {
 // read returns the percentage that is answered.
 func (d *drill) read(n int) float64 {
 	if d.ledgers == nil {
-		d.ledgers = map[*cache.Cache][]*traffic.Ledger{}
+		d.ledgers = map[*cache.Cache]*traffic.Ledger{}
 	}
 	answered := 0
 	for range n {
 		c, q := d.nodes[d.sent%len(d.nodes)], request(d.name(d.sent))
-		for len(d.ledgers[c]) < samples {
-			d.ledgers[c] = append(d.ledgers[c], traffic.NewLedger(d.source.Name))
+		if d.ledgers[c] == nil {
+			d.ledgers[c] = traffic.NewLedger(d.source.Name)
 		}
 		q.Registry, q.Kind = d.source.Name, d.source.Kind
 		next := time.After(time.Second)
@@ -99,11 +96,13 @@ func (d *drill) read(n int) float64 {
 		if err == nil {
 			answered++
 		}
-		for _, l := range d.ledgers[c] {
-			l.Count(&traffic.Request{Source: q.Registry, Name: q.Name, URL: q.Kind == registry.KindResponse, Outcome: traffic.OfLookup(&a, err)})
-			l.Expire(time.Now())
-		}
-		if <-next; d.each != nil {
+		d.ledgers[c].Count(&traffic.Request{Source: q.Registry, Name: q.Name, URL: q.Kind == registry.KindResponse, Outcome: traffic.OfLookup(&a, err)})
+		d.ledgers[c].Expire(time.Now())
+		<-next
+		// A refresh may be due at this very moment. If the scheduler chose between a hit and a miss,
+		// the ledger would draw another sample with the same seed.
+		synctest.Wait()
+		if d.each != nil {
 			d.each(d.sent)
 		}
 		d.sent++
@@ -111,20 +110,16 @@ func (d *drill) read(n int) float64 {
 	return 100 * float64(answered) / float64(n)
 }
 
-func (d *drill) forecast(c *cache.Cache) registry.Coverage { return d.forecastBy(c, d.ledgers[c][0]) }
-
-func (d *drill) forecastBy(c *cache.Cache, l *traffic.Ledger) registry.Coverage {
-	return c.Coverage(d.t.Context(), l.Sample, func(string) *mirror.Options { return nil })[0]
+func (d *drill) forecast(c *cache.Cache) registry.Coverage {
+	return c.Coverage(d.t.Context(), d.ledgers[c].Sample, func(string) *mirror.Options { return nil })[0]
 }
 
 func (d *drill) compare() {
 	d.read(4000)
 	var reads, answered uint64
 	for _, c := range d.nodes {
-		for _, l := range d.ledgers[c] {
-			f := d.forecastBy(c, l)
-			reads, answered = reads+f.Reads, answered+f.Answered
-		}
+		f := d.forecast(c)
+		reads, answered = reads+f.Reads, answered+f.Answered
 	}
 	d.fail()
 	said, got := 100*float64(answered)/float64(reads), d.read(900)
