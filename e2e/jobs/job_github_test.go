@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/model/traffic"
 )
 
 // githubScript reads a repository, and follows the URL in its body to the issues, and their header Link to the last page.
@@ -57,7 +59,9 @@ func githubJobs() []job {
 		j.clients = []client{curl, pygithub, octokit}
 	})
 	tail := shared.variant("github-long-tail", func(j *job) {
-		j.partial, j.rounds, j.late = true, 10, nil
+		// The node's sample holds all reads of these rounds, so chance has no part in the forecast. Wherever
+		// a slow round makes the forecast's span begin, the forecast is 49 to 56 %, and the outage gives 55 %.
+		j.partial, j.rounds, j.late = true, traffic.SampleSize/tailReads, nil
 		j.clients = []client{{program: "curl", script: tailScript, reads: longTail}}
 	})
 	tail.quick = true
@@ -69,10 +73,12 @@ func githubJobs() []job {
 	})}
 }
 
-// longTail draws 250 of 20 000 users by Zipf's law. A round has the same ones in every trial.
+const tailReads = 250
+
+// longTail draws tailReads of 20 000 users by Zipf's law. A round has the same ones in every trial.
 func longTail(round int) (users []string) {
 	zipf := rand.NewZipf(rand.New(rand.NewPCG(uint64(round), 0)), 1.001, 1, 20_000)
-	for range 250 {
+	for range tailReads {
 		users = append(users, fmt.Sprint("user-", zipf.Uint64()))
 	}
 	return users
