@@ -11,5 +11,5 @@ forward: [Accept-Charset, Accept-Language, Content-Language, Content-Type, Date,
 max_upload: 1TiB
 rules:
   # Clients follow the URLs in bodies, as that of the next page, and would take their token past the mirror.
-  # HTML and YAML keep their links, because only a write in JSON gets the origin's back.
+  # HTML and YAML keep their links, because an API mostly serves them as files, whose bytes must stay.
   - {path: "*", replace_links: true, only_json: true}
