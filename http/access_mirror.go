@@ -3,7 +3,6 @@ package http
 import (
 	"cmp"
 	"context"
-	"hash/maphash"
 	"net"
 	"net/netip"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"github.com/edgecache/edgecache/http/internal/clientlimit"
 	"github.com/edgecache/edgecache/http/internal/problem"
 	"github.com/edgecache/edgecache/http/internal/readers"
+	"github.com/edgecache/edgecache/internal/base/seeded"
 	"github.com/edgecache/edgecache/internal/netio/access"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/mirror"
@@ -41,7 +41,7 @@ func (s *Server) Mirror(registry, listen string) access.Mirror {
 	s.deps.Traffic.Add(registry)
 	d := s.AccessControl(viaMirror, listen, false).(*accessControl)
 	pages := cmp.Or(d.gate, s.newDataGate(Options{Listen: "127.0.0.1:0"}))
-	return &mirrorControl{accessControl: d, pages: pages, registry: registry, names: bareNames{seed: maphash.MakeSeed()}}
+	return &mirrorControl{accessControl: d, pages: pages, registry: registry, names: bareNames{hasher: seeded.NewHasher()}}
 }
 
 func (d *mirrorControl) Connect(raw net.Conn, secure bool, head access.Head) access.Guest {
@@ -297,12 +297,12 @@ func (g *mirrorGuest) Judge(name string) error {
 // because the verdicts of filters are kept with their record.
 type bareNames struct {
 	registry.Engine // nil: filters only need Lookup
-	seed            maphash.Seed
+	hasher          seeded.Hasher
 	recent          [4096]atomic.Pointer[registry.Record]
 }
 
 func (b *bareNames) Lookup(_ context.Context, q *registry.Query) (registry.Answer, error) {
-	place := &b.recent[maphash.String(b.seed, q.Name)%uint64(len(b.recent))]
+	place := &b.recent[b.hasher.String(q.Name)%uint64(len(b.recent))]
 	rec := place.Load()
 	if rec == nil || rec.Key.Name != q.Name {
 		rec = &registry.Record{Key: registry.Key{Registry: q.Registry, Name: strings.Clone(q.Name)}, Kind: registry.KindResponse}
