@@ -297,7 +297,7 @@ func (c *Cache) chooseMode(u *upstream) {
 
 // makeModes makes the parts that hold the state of the modes, and connects a leaf to the others.
 func (c *Cache) makeModes() {
-	c.records = &recordMode{fills: c.fills, seemsDown: (*upstream).seemsDown}
+	c.records = &recordMode{fills: c.fills, seemsDown: (*upstream).seemsDown, invalidate: c.invalidate}
 	c.mirrors = newMirrors(c.fills, c.invalidate)
 	c.leaf = &leaf{fills: c.fills, lists: c.lists, lookupAmong: c.lookupAmong, asking: map[registry.Key]*flight{}}
 	c.asParent = &parent{fills: c.fills, lists: c.lists, sweeper: c.sweeper, mirrors: c.mirrors, leaf: c.leaf, pins: pins.New(maxQuestionTimeout)}

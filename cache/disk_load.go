@@ -30,6 +30,7 @@ const loadFill = 0.95
 func (d *disk) start() {
 	d.restoreTimelines()
 	d.compareIdentities()
+	d.restoreLogins()
 	d.restoreLists()
 	d.order.Lock()
 	d.open, d.endings.disk = true, d
@@ -223,7 +224,7 @@ type keptList struct {
 	confirmed time.Duration
 }
 
-// keepLists writes the lists and the timelines until the cache closes, and once more then.
+// keepLists writes the lists, the timelines and the logins until the cache closes, and once more then.
 func (d *disk) keepLists() {
 	kept, timelines := map[string]keptList{}, map[string]keptTimeline{}
 	for goesOn := true; goesOn; {
@@ -234,6 +235,9 @@ func (d *disk) keepLists() {
 			}
 			if err := d.keepTimeline(u, timelines); err != nil {
 				d.warn("times of invalidations not written to disk", err)
+			}
+			if err := d.keepLogin(u); err != nil {
+				d.warn("digest of the login not written to disk", err)
 			}
 			if err := d.keepList(u, kept, !goesOn); err != nil {
 				d.warn("list of names not written to disk", err)

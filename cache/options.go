@@ -224,6 +224,7 @@ type Registry struct {
 	Identity    string          // address, credentials and mapping; when it changes, all entries become stale
 	Shape       string          // the other options that decide which record a name gets; a change counts like one of Identity
 	Scope       string          // what else must be equal for nodes to share records, such as the machine of a loopback address
+	Login       string          // a digest of who the node is to the registry; after a change, a refusal ends the record of its name
 	Private     bool            // the records depend on data of this machine, so nodes share none
 	Services    []string        // patterns of the names that the registry may have; nil: all names
 	Ask         string          // the name to ask the registry for, in which {name} stands for the name of the lookup; "": the same name

@@ -20,6 +20,8 @@ type recordMode struct {
 	*fills
 	// seemsDown reports whether a wait for a fetch would probably be in vain.
 	seemsDown func(u *upstream, now time.Duration) bool
+	// invalidate is Cache.invalidate. A leaf has none, because only its parent logs in.
+	invalidate func(context.Context, *registry.Invalidation) (registry.Position, error)
 }
 
 func (m *recordMode) lookup(ctx context.Context, u *upstream, q *registry.Query, e *entry, v freshness.Verdict, now, until time.Duration) (f found) {
@@ -198,6 +200,7 @@ func (*recordMode) callAdapter(ctx context.Context, f *flight, have *registry.Re
 }
 
 func (m *recordMode) noteResult(f *flight, r reply) (firsthand bool) {
+	m.endIfRefused(f.up, f.key, r.err)
 	if !f.up.failsAsWhole(r.err) {
 		f.up.dataErrors.noteReply(f.key.Name, &r, r.err != nil && !m.peers.owns(f.up, f.key.Name))
 	}

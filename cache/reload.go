@@ -161,6 +161,10 @@ func (c *Cache) install(old, us *upstreams, use func()) (changed []*upstream) {
 		u.invalidations = was.invalidations.clone()
 		u.lapsedFeed.Store(was.lapsedFeed.Load())
 		u.feedDown.Store(was.feedDown.Load())
+		u.loginSince = was.loginSince
+		if u.Login != was.Login {
+			u.loginSince = c.now()
+		}
 		u.health.Inherit(was.health, was.sameAs(u), c.now())
 		if was.sameAs(u) {
 			u.identitySince = was.identitySince

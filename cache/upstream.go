@@ -74,6 +74,8 @@ type upstream struct {
 	// identity. Revisions of older records cannot be compared with those of the
 	// registry.
 	identitySince registry.Position
+	// loginSince is the cache time at which the registry got its present login. The order lock protects it.
+	loginSince time.Duration
 
 	// The order lock protects these two.
 	invalidations timeline          // those that concern the registry
@@ -93,6 +95,7 @@ type upstream struct {
 func (c *Cache) newUpstream(r Registry, p Policy) *upstream {
 	u := &upstream{Registry: r, policy: r.Overrides.over(p), calls: new(sync.WaitGroup), watches: map[string]*watch{}}
 	u.self[0] = u
+	u.loginSince = -longAgo
 	u.dataErrors.registry, u.dataErrors.logger, u.dataErrors.now = r.Name, c.opts.Logger, c.now
 	if r.Source != nil {
 		u.can, u.polled = r.Source.Can(), shared.OnlyPolls(r.Source)

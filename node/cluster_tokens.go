@@ -15,13 +15,17 @@ const tokenFilesEvery = 2 * time.Second // the time between two looks at the tok
 
 // followTokenFiles keeps the node's fingerprints in step with the tokens that its adapters send.
 // Otherwise a member that starts after a token was renewed would share no records with the others.
-// It also lets each mirror notice that it has another login.
+// It also lets each mirror and the cache notice another login.
 func (n *Node) followTokenFiles() {
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
 		for seen := ""; retry.Sleep(ctx, tokenFilesEvery) == nil; {
-			if n.readLogins(); n.gossip == nil {
+			n.readLogins()
+			if err := n.renewLogins(); err != nil {
+				n.log.Warn("the answers of a registry's former login may be served until a reload", "err", err)
+			}
+			if n.gossip == nil {
 				continue
 			}
 			var err error
@@ -48,6 +52,29 @@ func (n *Node) readLogins() {
 		n.inherited.Store(n.inheritedOf(n.config))
 		n.tellLeaves()
 	}
+}
+
+// renewLogins tells the cache of the registries whose adapters have read another login from a file.
+func (n *Node) renewLogins() error {
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	renewed, changed := maps.Clone(n.sources), false
+	for _, r := range n.withDeployed(n.config).AllRegistries() {
+		s := renewed[r.Name]
+		if s.account == "" {
+			continue
+		}
+		login, err := r.Login(s.account)
+		if err == nil && login != s.login { // somebody may just be replacing a file that cannot be read
+			s.login = login
+			renewed[r.Name] = s
+			changed = true
+		}
+	}
+	if !changed {
+		return nil
+	}
+	return n.useFingerprints(renewed)
 }
 
 // renewScopes changes the fingerprints of the registries whose tokens have changed. seen is

@@ -26,6 +26,8 @@ import (
 type source struct {
 	Adapter
 	identity, scope string // see [cache.Registry]
+	account         string // a digest of the user's name and the other parts of the login that only a reload changes
+	login           string // see [cache.Registry]
 	settings        string // a digest of all that it was opened with
 }
 
@@ -108,6 +110,8 @@ func (n *Node) openSource(cfg *config.Config, r *config.Registry) (source, error
 	if a, ok := a.(fileReader); ok {
 		files = a.Files()
 	}
+	s.account = outbound.Identity(s.identity, r.Shape(), config.DigestOfFiles(files))
+	s.login, _ = r.Login(s.account) // the adapter reports a file that it cannot read
 	// The scope has the secrets that the options refer to. The policy in it is nothing to a source.
 	s.settings = outbound.Identity(settings, s.identity, r.Scope(a, cache.Policy{}, thisMachine), config.DigestOfFiles(files))
 	return s, nil
@@ -170,6 +174,7 @@ func (n *Node) registries(cfg *config.Config, opened sources) (regs []cache.Regi
 		reg := r.CacheOptions()
 		if s, ok := opened[r.Name]; ok {
 			reg.Source, reg.Identity, reg.Scope = s.Adapter, s.identity, s.scope
+			reg.Login = s.login
 			reg.KeepSource = s.Adapter == n.sources[r.Name].Adapter
 			if origin, ok := s.Adapter.(*upstream.Source); ok {
 				reg.Origin = origin
