@@ -19,8 +19,10 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/certs"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -37,9 +39,16 @@ type client struct {
 	stop context.CancelFunc
 	turn chan struct{} // holds one value while somebody connects
 
-	mu   sync.Mutex // protects conn
-	conn *clientv3.Client
+	names    outbound.Names
+	draining sync.WaitGroup // the connections from before a move
+
+	mu    sync.Mutex // protects the fields below
+	conn  *clientv3.Client
+	moves uint64 // of names, at the last call
 }
+
+// drainTime is how long calls under way keep a connection whose host name has moved.
+const drainTime = 30 * time.Second
 
 func newClient(o Options) (*client, error) {
 	endpoints, encrypted, err := o.endpoints()
@@ -66,6 +75,24 @@ func (c *client) close() {
 	c.turn <- struct{}{} // who connects stops now
 	c.forget(c.current())
 	<-c.turn
+	c.draining.Wait()
+}
+
+// followNames makes the next call open another connection if the name of a member has moved.
+// It returns the number of moves.
+func (c *client) followNames(ctx context.Context) uint64 {
+	moves := c.names.Moves(ctx)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if old := c.conn; old != nil && moves > c.moves {
+		c.conn = nil
+		c.draining.Go(func() {
+			_ = retry.Sleep(c.ctx, drainTime) // the client's end also ends the calls
+			_ = old.Close()                   // it says only that its context has ended
+		})
+	}
+	c.moves = max(c.moves, moves)
+	return moves
 }
 
 func (c *client) current() *clientv3.Client {
@@ -90,6 +117,7 @@ func (c *client) forget(conn *clientv3.Client) {
 
 // connect returns the connection. If there is none, it makes one and logs in.
 func (c *client) connect(ctx context.Context) (*clientv3.Client, error) {
+	c.followNames(ctx)
 	if conn := c.current(); conn != nil {
 		return conn, nil
 	}
@@ -121,6 +149,11 @@ func (c *client) login(ctx context.Context) (*clientv3.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	var members []string
+	for _, endpoint := range c.endpoints {
+		_, member, _ := strings.Cut(endpoint, "://")
+		members = append(members, member)
+	}
 	lifetime, end := context.WithCancel(context.Background())
 	stopped := context.AfterFunc(ctx, end)
 	conn, err := clientv3.New(clientv3.Config{
@@ -129,7 +162,7 @@ func (c *client) login(ctx context.Context) (*clientv3.Client, error) {
 		DialOptions: append([]grpc.DialOption{grpc.WithChainUnaryInterceptor(paceCall), grpc.WithChainStreamInterceptor(paceStream), grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 5 * time.Second,
-		}), grpc.WithAuthority(c.options.TLS.ServerName)}, c.secure...), // otherwise the client replaces the name by the member's host
+		}), grpc.WithContextDialer(c.names.GRPCDialer(members...)), grpc.WithAuthority(c.options.TLS.ServerName)}, c.secure...), // otherwise the client replaces the name by the member's host
 	})
 	if err == nil && !stopped() {
 		_ = conn.Close()

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -45,6 +46,7 @@ type reading struct {
 type follower struct {
 	s         *Source
 	r         *replica
+	moves     uint64 // of the members' names, before the replica was listed
 	changed   func([]*mvccpb.Event)
 	confirmed func(asked time.Time)
 	doubted   func(error)
@@ -105,11 +107,14 @@ func (f *follower) extend() {
 }
 
 // poll reads the revision every Options.Alive. It returns errAgain if etcd has
-// begun another history than that of the replica.
+// begun another history than that of the replica, and [outbound.ErrMoved] if the stream may be with a former member.
 func (f *follower) poll(ctx context.Context, readings chan<- reading) error {
 	for asked, limit := time.Now(), readTime; ; {
 		if err := retry.Sleep(ctx, f.s.options.Alive-time.Since(asked)); err != nil {
 			return err
+		}
+		if f.s.client.followNames(ctx) > f.moves {
+			return outbound.ErrMoved
 		}
 		asked = time.Now()
 		sent := f.s.order.now()

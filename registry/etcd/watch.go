@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/edgecache/edgecache/internal/model/watch"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -30,6 +31,8 @@ func (s *Source) Watch(ctx context.Context, from registry.Revision, names []stri
 			return ctx.Err()
 		case errors.Is(err, errAgain):
 			s.options.Logger.Info("etcd was compacted or reset, and its services are listed again", "registry", s.options.Name)
+		case errors.Is(err, outbound.ErrMoved):
+			s.options.Logger.Info("etcd has another address, and its services are listed again", "registry", s.options.Name)
 		case !w.healthy || s.client.ctx.Err() != nil:
 			return err
 		}
@@ -49,6 +52,7 @@ type watcher struct {
 // ends.
 func (w *watcher) round(ctx context.Context) error {
 	w.healthy = false
+	moves := w.s.client.followNames(ctx)
 	r, err := w.s.copyAll(ctx, false)
 	if err != nil {
 		return err
@@ -66,7 +70,7 @@ func (w *watcher) round(ctx context.Context) error {
 	w.s.replica.Store(r)
 	defer w.s.replica.CompareAndSwap(r, nil)
 	w.tracker.End(ctx)
-	f := &follower{s: w.s, r: r}
+	f := &follower{s: w.s, r: r, moves: moves}
 	f.changed = func(events []*mvccpb.Event) { w.changed(ctx, r, events) }
 	f.doubted = func(err error) {
 		w.healthy = false
