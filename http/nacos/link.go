@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,6 +40,9 @@ type link struct {
 	ctx     context.Context // ends with the link
 	cancel  context.CancelFunc
 	untie   func() bool // lets it outlast its client
+
+	host string // of the server
+	move uint64 // the last one of its name, when the link was opened
 
 	subscriber atomic.Pointer[call] // the latest subscription that Nacos has got
 
@@ -136,6 +140,7 @@ func (cl *client) openLink(ctx context.Context, u *Upstream, to Address) (*link,
 		secure = credentials.NewTLS(u.TLS.Config())
 	}
 	channel, err := grpc.NewClient("passthrough:///"+to.GRPC, grpc.WithTransportCredentials(secure),
+		grpc.WithContextDialer(u.web.Names().GRPCDialer(to.GRPC)),
 		grpc.WithDefaultCallOptions(grpc.ForceCodec(rpc.Codec{}), grpc.MaxCallRecvMsgSize(mostMessage)))
 	if err != nil {
 		return nil, err
@@ -152,6 +157,8 @@ func (cl *client) openLink(ctx context.Context, u *Upstream, to Address) (*link,
 		l.close()
 		return nil, fmt.Errorf("%s: %s", to.GRPC, status.Convert(err).Message())
 	}
+	l.host, _, _ = net.SplitHostPort(to.GRPC)
+	l.move = u.web.Names().LastMove(ctx, l.host)
 	return l, nil
 }
 
@@ -213,6 +220,9 @@ func (l *link) close() {
 	_ = l.channel.Close() // it ends all calls
 }
 
+// hasMoved reports whether the name of the server has left an address since the link was opened.
+func (l *link) hasMoved() bool { return l.to.web.Names().LastMove(l.ctx, l.host) > l.move }
+
 // accept confirms the push of a service, because the node cannot tell the client's confirmation from those of
 // its own pushes. It returns false if a new filter forbids the subscription.
 func (l *link) accept(push *rpc.Payload) bool {
@@ -242,7 +252,7 @@ func (cl *client) keep(l *link) {
 			}
 		}
 	})
-	for retry.Sleep(l.ctx, beat) == nil {
+	for retry.Sleep(l.ctx, beat) == nil && !l.hasMoved() {
 		ctx, cancel := context.WithTimeout(l.ctx, 2*beat)
 		if err := l.check(ctx, "HealthCheckRequest"); err != nil {
 			l.to.shared.ReportPing(err)

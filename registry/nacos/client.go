@@ -39,6 +39,7 @@ type client struct {
 
 	ctx     context.Context // ends with close
 	stop    context.CancelFunc
+	names   outbound.Names // of gRPC
 	dialing turn
 	rpc     atomic.Pointer[conn] // the newest connection; nil: none yet
 	failed  failure              // the last connection that could not be opened; belongs to whoever has dialing

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/internal/stall"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
@@ -68,7 +69,7 @@ func (c *client) newChannel(s server) (*grpc.ClientConn, error) {
 	if s.tls {
 		secure = credentials.NewTLS(c.secure.Config())
 	}
-	return grpc.NewClient("passthrough:///"+s.rpc, grpc.WithTransportCredentials(secure),
+	return grpc.NewClient("passthrough:///"+s.rpc, grpc.WithTransportCredentials(secure), grpc.WithContextDialer(c.names.GRPCDialer(s.rpc)),
 		grpc.WithDefaultCallOptions(grpc.ForceCodec(rpc.Codec{}), grpc.MaxCallRecvMsgSize(maxAnswer)))
 }
 
@@ -86,10 +87,13 @@ func (c *client) openConn(ctx context.Context, s server) (*conn, error) {
 		_ = channel.Close() // nothing uses it yet
 		return nil, fmt.Errorf("gRPC at %s: %w", s.rpc, err)
 	}
+	host, _, _ := net.SplitHostPort(s.rpc)
+	move := c.names.LastMove(ctx, host)
+	hasMoved := func() bool { return c.names.LastMove(life, host) > move }
 	cn.running.Go(cn.receive)
 	cn.running.Go(func() {
-		cn.stayAlive(life, c.probe, c.options.PingFailed)
-		if c.ctx.Err() == nil {
+		cn.stayAlive(life, c.probe, c.options.PingFailed, hasMoved)
+		if c.ctx.Err() == nil && !errors.Is(cn.why(), outbound.ErrMoved) {
 			c.options.PingFailed()
 		}
 	})
@@ -207,7 +211,7 @@ var errSilent = errors.New("no sign of life")
 
 // stayAlive asks the server for a sign of life at regular times. It waits while all servers
 // stand still, because a new connection has to subscribe to every service again. It returns when the connection has ended.
-func (cn *conn) stayAlive(ctx context.Context, probe func(context.Context) error, overdue func()) {
+func (cn *conn) stayAlive(ctx context.Context, probe func(context.Context) error, overdue func(), hasMoved func() bool) {
 	ping := stall.Ping{
 		Timeout: beatTimeout,
 		Ask: func(ctx context.Context) error {
@@ -226,6 +230,10 @@ func (cn *conn) stayAlive(ctx context.Context, probe func(context.Context) error
 		case <-ctx.Done():
 			return
 		case <-tick.C:
+		}
+		if hasMoved() { // all calls only read, and [client.call] repeats those under way
+			cn.end(outbound.ErrMoved)
+			return
 		}
 		err := ping.Run(ctx)
 		if err != nil {

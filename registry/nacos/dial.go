@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
 
@@ -58,6 +59,9 @@ func (c *client) connection(ctx context.Context) (*conn, error) {
 func (c *client) leave(old *conn) {
 	old.close(errClosed)
 	c.rpc.Store(nil)
+	if errors.Is(old.why(), outbound.ErrMoved) { // the server has not failed
+		return
+	}
 	for i, s := range c.servers {
 		if s == old.server {
 			c.http.Servers().Leave(i)

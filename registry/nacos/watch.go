@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/watch"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -45,6 +46,8 @@ func (s *Source) Watch(ctx context.Context, _ registry.Revision, names []string,
 			return ctx.Err()
 		case !errors.Is(err, errAgain):
 			return err
+		case errors.Is(err, outbound.ErrMoved):
+			continue
 		case time.Since(began) < steady, errors.Is(err, errSilent): // the next server may be silent too, and the caller must not wait for that
 			return s.client.upstream(ctx, err)
 		}
