@@ -67,5 +67,5 @@ func Instances(text string, hash bool) (*registry.Record, error) {
 }
 
 func (s *Source) Probe(ctx context.Context, at string) error {
-	return s.options.probe(ctx, at, s.secure)
+	return s.probe(ctx, at)
 }

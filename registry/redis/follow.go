@@ -13,6 +13,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/internal/stall"
 )
@@ -26,13 +27,23 @@ const (
 // change, over a connection of its own. Nobody knows what changed before that,
 // so the first batch says that everything may have.
 func (s *Source) Follow(ctx context.Context, apply func(registry.Batch) (remember bool, err error)) error {
+	for {
+		if err := s.follow(ctx, apply); !errors.Is(err, outbound.ErrMoved) {
+			return err
+		}
+	}
+}
+
+// follow is [Source.Follow] for one client.
+func (s *Source) follow(ctx context.Context, apply func(registry.Batch) (remember bool, err error)) error {
+	moves := s.link.followNames(ctx)
 	client, err := s.link.get(ctx)
 	if err != nil {
 		s.reportFailure(err)
 		return explain(err)
 	}
 	ctx, end := context.WithCancelCause(ctx)
-	f := &follower{source: s, client: client, in: newInbox(), checked: make(chan struct{}, 1), end: end}
+	f := &follower{source: s, client: client, moves: moves, in: newInbox(), checked: make(chan struct{}, 1), end: end}
 	defer f.close()
 	if err := f.open(ctx); err != nil {
 		err = causeOf(ctx, err)
@@ -69,15 +80,16 @@ func causeOf(ctx context.Context, err error) error {
 }
 
 func (s *Source) reportFailure(err error) {
-	if s.options.PingFailed != nil && !errors.Is(err, context.Canceled) {
+	if s.options.PingFailed != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, outbound.ErrMoved) {
 		s.options.PingFailed()
 	}
 }
 
-// A follower is one call of Follow.
+// A follower is one call of follow.
 type follower struct {
 	source    *Source
 	client    rueidis.Client
+	moves     uint64   // of the servers' names, before the client was taken
 	masters   []string // their addresses
 	missing   error    // why the changes of a further server are not heard; nil: all are
 	listeners []*listener
@@ -184,8 +196,19 @@ func lookEvery(c rueidis.Client) time.Duration {
 	return pulse
 }
 
+// sameAddresses returns an error once the name of a server has moved.
+func (f *follower) sameAddresses(ctx context.Context) error {
+	if f.source.link.followNames(ctx) > f.moves {
+		return outbound.ErrMoved
+	}
+	return nil
+}
+
 // sameMasters leaves a master that does not answer to the pings.
 func (f *follower) sameMasters(ctx context.Context) error {
+	if err := f.sameAddresses(ctx); err != nil { // a move also replaces the client, and is no failure
+		return err
+	}
 	masters, missing := mastersOf(ctx, f.client, f.source.options.Timeout)
 	demoted := missing == nil && len(masters) < len(f.masters)
 	for _, at := range f.masters {
@@ -200,12 +223,15 @@ func (f *follower) sameMasters(ctx context.Context) error {
 // beat gives a sign of life if all servers answer. It waits for one that stands still,
 // because a new connection invalidates every key.
 func (f *follower) beat(ctx context.Context) error {
+	if err := f.sameAddresses(ctx); err != nil {
+		return err
+	}
 	busy := false
 	for _, l := range f.listeners {
 		err := stall.Ping{
 			Timeout: pingTime,
 			Ask:     func(ctx context.Context) error { return f.pingOne(ctx, l) },
-			Probe:   func(ctx context.Context) error { return f.source.options.probe(ctx, l.at, f.source.secure) },
+			Probe:   func(ctx context.Context) error { return f.source.probe(ctx, l.at) },
 			Overdue: func() { f.setStalled(true) },
 		}.Run(ctx)
 		if begins(err, "BUSY") { // with a long script

@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/netio/certs"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
 
@@ -21,12 +22,14 @@ import (
 type link struct {
 	open    func() (rueidis.Client, error)
 	closing chan struct{} // closed by close
+	names   outbound.Names
 
 	mu      sync.Mutex // protects the fields below
 	client  rueidis.Client
 	opening *opening // nil: nobody is opening a client
 	closed  bool
 	search  search
+	moves   uint64 // of names, at the last call
 	running sync.WaitGroup
 }
 
@@ -43,6 +46,7 @@ var errClosed = errors.New("the registry is closed")
 // get returns the client, and makes it if there is none. All callers share one
 // attempt, and each waits for it until its own context ends.
 func (l *link) get(ctx context.Context) (rueidis.Client, error) {
+	l.followNames(ctx)
 	l.mu.Lock()
 	if l.closed || l.client != nil {
 		defer l.mu.Unlock()
@@ -64,6 +68,29 @@ func (l *link) get(ctx context.Context) (rueidis.Client, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+}
+
+// followNames makes the next call open another client if the name of a server has moved.
+// It returns the number of moves.
+func (l *link) followNames(ctx context.Context) uint64 {
+	moves := l.names.Moves(ctx)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if old := l.client; old != nil && moves > l.moves && !l.closed {
+		l.client = nil
+		l.running.Go(func() { l.drain(old) })
+	}
+	l.moves = max(l.moves, moves)
+	return moves
+}
+
+// drain closes a client that was replaced, after a while for the calls under way.
+func (l *link) drain(old rueidis.Client) {
+	select {
+	case <-l.closing:
+	case <-time.After(applyTimeout):
+	}
+	old.Close()
 }
 
 func (l *link) run(o *opening) {
@@ -132,11 +159,7 @@ func (l *link) replace(old rueidis.Client, better func(rueidis.Client) bool) (do
 		close(ended)
 		switch {
 		case replaced:
-			select {
-			case <-l.closing:
-			case <-time.After(applyTimeout):
-			}
-			old.Close()
+			l.drain(old)
 		case err == nil:
 			next.Close()
 		}
@@ -174,8 +197,8 @@ const (
 
 // connect makes a client. A single address may be that of a server alone or of
 // a member of a cluster, and the server knows which.
-func (o *Options) connect(secure certs.Client) (rueidis.Client, error) {
-	co, err := o.client(secure)
+func (o *Options) connect(secure certs.Client, names *outbound.Names) (rueidis.Client, error) {
+	co, err := o.client(secure, names)
 	if err != nil {
 		return nil, err
 	}
@@ -204,7 +227,7 @@ func inCluster(c rueidis.Client, limit time.Duration) bool {
 }
 
 // client returns the options of a client. It reads the files with passwords.
-func (o *Options) client(secure certs.Client) (co rueidis.ClientOption, err error) {
+func (o *Options) client(secure certs.Client, names *outbound.Names) (co rueidis.ClientOption, err error) {
 	addresses, err := o.addresses()
 	if err != nil {
 		return co, err
@@ -214,7 +237,7 @@ func (o *Options) client(secure certs.Client) (co rueidis.ClientOption, err erro
 		if config != nil { // the client reconnects by itself, with the settings that it began with
 			config = secure.Config()
 		}
-		return o.dial(ctx, to, d, config)
+		return o.dial(ctx, names, to, d, config)
 	}
 	co = rueidis.ClientOption{
 		Username: o.Username, SelectDB: o.Database, ClientName: "edgecache",
@@ -245,12 +268,13 @@ func (o *Options) client(secure certs.Client) (co rueidis.ClientOption, err erro
 }
 
 // dial connects to a server, or to a socket if the address is a path.
-func (o *Options) dial(ctx context.Context, to string, d *net.Dialer, secure *tls.Config) (net.Conn, error) {
-	network := "tcp"
+func (o *Options) dial(ctx context.Context, names *outbound.Names, to string, d *net.Dialer, secure *tls.Config) (conn net.Conn, err error) {
 	if to[0] == '/' {
-		network, secure = "unix", nil
+		secure = nil
+		conn, err = d.DialContext(ctx, "unix", to)
+	} else {
+		conn, err = names.Dial(ctx, d, to)
 	}
-	conn, err := d.DialContext(ctx, network, to)
 	if err != nil {
 		return nil, err
 	}
@@ -269,12 +293,12 @@ func (o *Options) dial(ctx context.Context, to string, d *net.Dialer, secure *tl
 }
 
 // probe returns nil if a server answers over a new connection, be it with the demand for a password.
-func (o *Options) probe(ctx context.Context, at string, secure certs.Client) error {
-	co, err := o.client(secure)
+func (s *Source) probe(ctx context.Context, at string) error {
+	co, err := s.options.client(s.secure, &s.link.names)
 	if err != nil {
 		return err
 	}
-	conn, err := o.dial(ctx, at, &co.Dialer, co.TLSConfig)
+	conn, err := s.options.dial(ctx, &s.link.names, at, &co.Dialer, co.TLSConfig)
 	if err != nil {
 		return err
 	}

@@ -82,7 +82,7 @@ func New(o Options) (*Source, error) {
 	s := &Source{options: o, secure: secure, prefixes: o.prefixes(), identity: o.identity()}
 	s.addresses, _ = o.addresses() // Validate has reported the mistakes
 	s.link.closing = make(chan struct{})
-	s.link.open = func() (rueidis.Client, error) { return s.options.connect(secure) }
+	s.link.open = func() (rueidis.Client, error) { return s.options.connect(secure, &s.link.names) }
 	return s, nil
 }
 
