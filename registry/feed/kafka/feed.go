@@ -2,12 +2,10 @@ package kafka
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -55,7 +53,7 @@ func New(o Options, m *feed.Mapper) (*Feed, error) {
 	f := &Feed{o: o, mapper: m, finish: finishLimit, common: []kgo.Opt{
 		kgo.SeedBrokers(brokers...), kgo.ClientID("edgecache"),
 		kgo.MetadataMinAge(keepEvery / 2), // otherwise it would answer from memory
-		kgo.RequestRetries(callRetries), kgo.RetryTimeout(callTimeout), kgo.DialTimeout(callTimeout),
+		kgo.RequestRetries(callRetries), kgo.RetryTimeout(callTimeout),
 		kgo.FetchMaxBytes(min(fetchBytes, int32(o.MaxBytes))),
 		kgo.BrokerMaxReadBytes(int32(o.MaxBytes) + 64<<10), kgo.MaxDecompressBatchBytes(int(o.MaxBytes)),
 	}}
@@ -64,14 +62,14 @@ func New(o Options, m *feed.Mapper) (*Feed, error) {
 			return nil, err
 		}
 	}
+	d := new(dialer)
+	f.common = append(f.common, kgo.Dialer(d.dial))
 	if encrypted {
 		secure, err := o.TLS.Load(nil)
 		if err != nil {
 			return nil, err
 		}
-		f.common = append(f.common, kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-			return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: callTimeout}, Config: secure.Config()}).DialContext(ctx, network, host)
-		}))
+		d.secure = &secure
 	}
 	if o.SASL != "" {
 		f.common = append(f.common, kgo.SASL(f.o.mechanisms()[o.SASL]))

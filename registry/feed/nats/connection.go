@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/certs"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/fetch"
 )
 
@@ -27,18 +28,19 @@ const (
 // then everything has to be looked at again: the stream may be another one.
 type connection struct {
 	*nats.Conn
+	socket net.Conn
 	ctx    context.Context // ends with the connection, and says why
 	cancel context.CancelCauseFunc
 	denied atomic.Pointer[error] // what the server last refused; it does not answer such requests
 }
 
 // connect connects to the first server that answers.
-func (o *Options) connect(ctx context.Context, secure certs.Client) (*connection, error) {
+func (o *Options) connect(ctx context.Context, secure certs.Client, names *outbound.Names) (*connection, error) {
 	c := &connection{}
 	c.ctx, c.cancel = context.WithCancelCause(ctx)
-	dialer := &dialer{ctx: c.ctx}
+	dialer := &dialer{ctx: c.ctx, names: names}
 	options := []nats.Option{
-		nats.Name("edgecache"), nats.SetCustomDialer(dialer), nats.Timeout(dialTimeout),
+		nats.Name("edgecache"), nats.SetCustomDialer(dialer), nats.SkipHostLookup(), nats.Timeout(dialTimeout),
 		nats.NoReconnect(), nats.DontRandomize(), nats.PingInterval(pingEvery),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			if errors.Is(err, nats.ErrPermissionViolation) {
@@ -68,6 +70,7 @@ func (o *Options) connect(ctx context.Context, secure certs.Client) (*connection
 		}
 		return nil, fmt.Errorf("%s: %w", strings.Join(shown, ", "), err)
 	}
+	c.socket = dialer.conn
 	return c, nil
 }
 
@@ -135,15 +138,32 @@ func withCause(err error) error {
 	return err
 }
 
-// A dialer makes connections until its context ends, and keeps the reason why the
-// last one failed.
+// A dialer makes connections until its context ends, and keeps the result of the last attempt.
 type dialer struct {
-	ctx context.Context
-	err error
+	ctx   context.Context
+	names *outbound.Names
+	conn  net.Conn
+	err   error
 }
 
-func (d *dialer) Dial(network, address string) (c net.Conn, err error) {
-	within := net.Dialer{Timeout: dialTimeout}
-	c, d.err = within.DialContext(d.ctx, network, address)
-	return c, d.err
+func (d *dialer) Dial(network, address string) (net.Conn, error) {
+	d.conn, d.err = d.dialEach(network, address)
+	return d.conn, d.err
+}
+
+// dialEach gives each address of a host the whole timeout, which is too short to be shared.
+func (d *dialer) dialEach(network, address string) (net.Conn, error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	addrs, err := d.names.Lookup(d.ctx, nil, host)
+	for _, addr := range addrs {
+		var conn net.Conn
+		within := net.Dialer{Timeout: dialTimeout}
+		if conn, err = within.DialContext(d.ctx, network, net.JoinHostPort(addr.String(), port)); err == nil {
+			return d.names.Track(conn, host, addr), nil
+		}
+	}
+	return nil, err
 }

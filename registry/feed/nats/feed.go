@@ -9,12 +9,14 @@ package nats
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/edgecache/edgecache/internal/netio/certs"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/internal/backlog"
 )
@@ -23,6 +25,7 @@ import (
 type Feed struct {
 	o      Options
 	secure certs.Client
+	names  outbound.Names
 
 	// at is how far this node has read since it leads. After a failure it goes on
 	// there, wherever the bookmark is by then.
@@ -43,7 +46,11 @@ func New(o Options) (*Feed, error) {
 
 // Follow implements [registry.Feed].
 func (f *Feed) Follow(ctx context.Context, apply func(registry.Batch) (remember bool, err error)) error {
-	return withCause(f.follow(ctx, apply))
+	for {
+		if err := f.follow(ctx, apply); !errors.Is(err, outbound.ErrMoved) {
+			return withCause(err)
+		}
+	}
 }
 
 func (f *Feed) follow(ctx context.Context, apply func(registry.Batch) (remember bool, err error)) error {
@@ -52,7 +59,7 @@ func (f *Feed) follow(ctx context.Context, apply func(registry.Batch) (remember 
 			f.at = place{}
 		}
 	}()
-	c, err := f.o.connect(ctx, f.secure)
+	c, err := f.o.connect(ctx, f.secure, &f.names)
 	if err != nil {
 		return err
 	}
@@ -61,11 +68,12 @@ func (f *Feed) follow(ctx context.Context, apply func(registry.Batch) (remember 
 	if err := r.open(); err != nil {
 		return err
 	}
-	for {
+	for !outbound.HasMoved(c.socket) {
 		if err := r.fetch(); err != nil {
 			return err
 		}
 	}
+	return outbound.ErrMoved
 }
 
 // open finds the place from which to read, and creates the consumer.
