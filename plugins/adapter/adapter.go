@@ -192,6 +192,10 @@ func (a *Adapter) with(ctx context.Context, use func(*instance) error) error {
 			g.unserved.Add(1)
 			return err
 		}
+		if i.hasMovedSockets(ctx) {
+			g.pool.Release(i.Instance, false)
+			continue
+		}
 		err = g.sign(i, use(i))
 		spoiled := i.spoiled(err)
 		repeat := spoiled && !repeated && (i.reused || i.hasOldRoots(0))

@@ -71,6 +71,7 @@ type instance struct {
 	answer          []byte         // the record that the last lookup set
 	whole           *state         // only in a fixture: what the last lookup or list has polled
 	address         *lastAddress
+	moves           *uint64   // of the host names, when the run last opened a socket while it had none
 	worked          time.Time // when its last call began
 	touched, reused bool      // it has used a socket; one of an earlier call
 	abandoned       bool      // the host has ended a call that waited, and the guest may keep promises that nobody will fulfil
@@ -109,7 +110,7 @@ func (g *generation) runs(f *files) bool {
 }
 
 func (g *generation) start(run *calls.Instance) error {
-	i := &instance{Instance: run, gen: g, shares: shares(g.Program), out: g.out, kept: g.kept, pages: &g.pages, address: &lastAddress{}}
+	i := &instance{Instance: run, gen: g, shares: shares(g.Program), out: g.out, kept: g.kept, pages: &g.pages, address: &lastAddress{}, moves: new(uint64)}
 	if i.Base, i.Random, i.rootsRead = i, g.out.chance.source(), new(atomic.Uint64); g.out.roots != nil {
 		i.Roots = i.readRoots
 	}

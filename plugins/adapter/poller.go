@@ -197,6 +197,10 @@ func (p *poller) call(ctx context.Context, f *fullPoll, i *instance) (_ *pollRes
 		i.Close()
 		i = nil
 	}
+	if i != nil && i.hasMovedSockets(ctx) {
+		i.Close()
+		i = nil
+	}
 	if i == nil {
 		if i, err = p.gen.instantiate(); err != nil {
 			return nil, err

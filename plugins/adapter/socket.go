@@ -1,6 +1,7 @@
 package adapter
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -44,6 +45,12 @@ func (i *instance) sockets() int {
 	return n
 }
 
+// hasMovedSockets reports whether the instance may keep a socket to an address that its host name has left.
+// Only the guest knows where a request ends, so the host replaces the whole instance between two calls.
+func (i *instance) hasMovedSockets(ctx context.Context) bool {
+	return !i.shares && i.Descriptors.Len() > 0 && i.out.names.Moves(ctx) > *i.moves
+}
+
 func (i *instance) openSocket(stack []uint64) {
 	c := i.call
 	u, err := allowlist.ParseSocket(string(i.Bytes(stack[0], min(uint64(uint32(stack[1])), maxHead))))
@@ -79,6 +86,9 @@ func (i *instance) openSocket(stack []uint64) {
 		return
 	}
 	c.touched = true
+	if i.sockets() == 0 {
+		*i.moves = i.out.names.Moves(ctx)
+	}
 	stack[0] = uint64(i.Descriptors.Add(&socket{conn, u}))
 	i.noteSocket(u, began, int32(stack[0]), nil)
 }

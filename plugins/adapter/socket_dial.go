@@ -74,7 +74,7 @@ func (o *sender) dialer(resolver *net.Resolver) func(context.Context, *url.URL) 
 			return new(net.Dialer).DialContext(ctx, "unix", u.Path)
 		}
 		admit := func(_, address string) error { return o.network.AllowAddress(u, address) }
-		return o.silent.dial(ctx, outbound.TransportOptions{Resolver: resolver, Admit: admit, Tunnel: o.proxy}, u.Host)
+		return o.silent.dial(ctx, outbound.TransportOptions{Resolver: resolver, Admit: admit, Tunnel: o.proxy, Names: &o.names}, u.Host)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -39,6 +40,7 @@ type stream struct {
 	silence *time.Timer
 	due     time.Time // when silence fires
 	pace    *rate.Limiter
+	moves   uint64 // of the host names, at the start
 
 	heard   time.Time // when the registry had last spoken at the last commit, or the start
 	renewed time.Time // the value of heard when due was last moved
@@ -51,10 +53,15 @@ func (w *watch) stream(ctx context.Context) error {
 		if err := w.prepare(ctx); err != nil {
 			return err
 		}
-		if err := w.follow(ctx); !errors.Is(err, errStillWaiting) {
+		switch err := w.follow(ctx); {
+		case errors.Is(err, errStillWaiting):
+			w.startOver()
+		case errors.Is(err, outbound.ErrMoved): // the next call reports all names, so no change is lost
+			w.cursor = nil
+			w.replace(nil)
+		default:
 			return err
 		}
-		w.startOver()
 	}
 }
 
@@ -64,6 +71,7 @@ func (w *watch) follow(ctx context.Context) error {
 	defer cancel(nil)
 	i, now := w.instance, time.Now()
 	s := &stream{watch: w, ctx: ctx, heard: now, renewed: now, due: now.Add(streamSilence), pace: rate.NewLimiter(streamFuel, streamBurst)}
+	s.moves = i.out.names.Moves(ctx)
 	s.silence = time.AfterFunc(streamSilence, func() { cancel(errSilent) })
 	defer s.silence.Stop()
 	c := &call{ctx: calling, polls: true, most: maxPolled, commit: s.commit, due: &s.due, beat: w.adapter.options.Poll}
@@ -71,6 +79,9 @@ func (w *watch) follow(ctx context.Context) error {
 	i.Program.Stats.Calls.Add()
 	i.gen.called.Store(true)
 	code, err := i.do(i.watch, c)
+	if errors.Is(c.fault, outbound.ErrMoved) {
+		return c.fault
+	}
 	i.reviewAnswers(c, code, err)
 	silent := errors.Is(context.Cause(calling), errSilent) || errors.Is(c.fault, errSilent)
 	switch {
@@ -146,6 +157,9 @@ func (s *stream) commit(complete bool) error {
 		if err := s.passOn(whole); err != nil {
 			return err
 		}
+	}
+	if i.out.names.Moves(c.ctx) > s.moves {
+		return outbound.ErrMoved
 	}
 	delay := s.pace.ReserveN(time.Now(), int(min(cost, streamBurst))).Delay()
 	s.behind = delay > 0

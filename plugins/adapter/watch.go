@@ -237,6 +237,9 @@ const mostDue = 1000
 
 // prepare gets the instance and the turn for the next call. A new instance goes on from the cursor.
 func (w *watch) prepare(ctx context.Context) (err error) {
+	if w.instance != nil && w.instance.hasMovedSockets(ctx) {
+		w.replace(nil)
+	}
 	if w.instance == nil {
 		if w.instance, err = w.gen.instantiate(); err != nil {
 			return err
