@@ -17,6 +17,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/netio/certs"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -49,6 +50,7 @@ type Leaf struct {
 	targets    atomic.Int64           // how many addresses the last search had
 	lastTrip   atomic.Int64           // see trip
 	dialTCP    dialer
+	names      outbound.Names
 	connects   atomic.Uint64
 	distrusted sync.Map      // the entries of parent.address whose certificate was wrong at the last try
 	toMember   atomic.Int64  // see RoundTrip

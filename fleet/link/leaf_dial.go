@@ -96,7 +96,7 @@ func (l *Leaf) dial(ctx context.Context, options ParentOptions, t target, scouts
 	if err != nil {
 		return nil, err
 	}
-	raw, err := t.connect(ctx, l.dialTCP)
+	raw, err := t.connect(ctx, l.dialTCP, &l.names)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 )
 
 const (
@@ -21,6 +22,7 @@ const (
 	scoutWithin = 2 * time.Second       // so that the scouts of a parent do not greet together
 	asNear      = 20 * time.Millisecond // a round trip may grow by this and by half
 	bodyGap     = 30 * time.Second      // without a piece of a body, after which none counts as under way
+	bodyGrace   = time.Minute           // how long bodies keep a leaf at an address that the parent's name has left
 	glance      = 10 * time.Millisecond
 	mostGlances = 100
 )
@@ -44,6 +46,7 @@ type moving struct {
 	// Only uplink.watch uses these.
 	motive error // nil: the leaf is content
 	giveUp context.CancelFunc
+	moved  time.Time // when the parent's name left this address; zero: it has not
 }
 
 // ponder keeps a search going for as long as there is a motive for it.
@@ -54,6 +57,8 @@ func (u *uplink) ponder(seemsToHang bool) {
 		motive = errHangs
 	case !u.place.Load().Good || starves != nil && starves():
 		motive = errUnsynced
+	case u.followsName():
+		motive = outbound.ErrMoved
 	}
 	if motive == u.motive {
 		return
@@ -71,12 +76,24 @@ func (u *uplink) ponder(seemsToHang bool) {
 			u.overtake(ctx)
 			return
 		}
+		wanted := u.isOther
+		if motive == outbound.ErrMoved { // the same parent may have the new address
+			wanted = func(o *offer) bool { return o.target.address != u.from.target.address }
+		}
 		for ctx.Err() == nil {
-			if o := u.seek(ctx, retry.Jitter(tickEvery, 1), u.isOther); o != nil {
+			if o := u.seek(ctx, retry.Jitter(tickEvery, 1), wanted); o != nil {
 				u.moveTo(o, motive)
 			}
 		}
 	})
+}
+
+// followsName reports whether it is time to leave an address that the parent's host name has left.
+func (u *uplink) followsName() bool {
+	if u.moved.IsZero() && outbound.HasMoved(u.socket.Conn) {
+		u.moved = time.Now()
+	}
+	return !u.moved.IsZero() && (!u.getsBody() || time.Since(u.moved) >= bodyGrace)
 }
 
 // seek returns a good parent that is also wanted, or nil if ctx ends first.

@@ -28,7 +28,7 @@ func (l *Leaf) probeName(ctx context.Context, name string) []Probe {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	working := make(chan []Probe, 1)
-	all := probeEach(l.setup.Options.ways(name), func(find func(context.Context) outcome) []Probe {
+	all := probeEach(l.setup.Options.ways(&l.names, name), func(find func(context.Context) outcome) []Probe {
 		o := find(ctx)
 		if o.err != nil {
 			return []Probe{{Address: name, Err: errors.Unwrap(o.err)}}

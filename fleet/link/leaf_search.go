@@ -108,7 +108,7 @@ func (l *Leaf) search(ctx context.Context, w goal) outcome {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for _, name := range s.options.Address {
-		for _, find := range s.options.ways(WithPort(name)) {
+		for _, find := range s.options.ways(&l.names, WithPort(name)) {
 			s.start(func() outcome { return find(ctx) })
 		}
 	}

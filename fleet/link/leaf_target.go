@@ -19,7 +19,7 @@ type target struct {
 }
 
 // ways returns what finds the targets of an entry of parent.address.
-func (o ParentOptions) ways(name string) (ways []func(context.Context) outcome) {
+func (o ParentOptions) ways(names *outbound.Names, name string) (ways []func(context.Context) outcome) {
 	known := func(o outcome) { ways = append(ways, func(context.Context) outcome { return o }) }
 	choose, optional, err := o.proxy()
 	if err != nil {
@@ -31,20 +31,20 @@ func (o ParentOptions) ways(name string) (ways []func(context.Context) outcome) 
 			return ways
 		}
 	}
-	return append(ways, func(ctx context.Context) outcome { return resolve(ctx, name) })
+	return append(ways, func(ctx context.Context) outcome { return resolve(ctx, names, name) })
 }
 
-func resolve(ctx context.Context, name string) (o outcome) {
+func resolve(ctx context.Context, names *outbound.Names, name string) (o outcome) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	host, port, _ := net.SplitHostPort(name)
-	addrs, err := net.DefaultResolver.LookupHost(ctx, host)
+	addrs, err := names.Lookup(ctx, nil, host)
 	if err != nil {
 		t := target{name: name}
 		return outcome{err: t.blame(explain(err, t))}
 	}
 	for _, addr := range addrs {
-		o.found = append(o.found, target{name: name, address: net.JoinHostPort(addr, port)})
+		o.found = append(o.found, target{name: name, address: net.JoinHostPort(addr.String(), port)})
 	}
 	return o
 }
@@ -66,7 +66,7 @@ func (t target) rank(last target) int {
 type dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
 // connect returns a connection on which nothing was said to the parent yet.
-func (t target) connect(ctx context.Context, dial dialer) (net.Conn, error) {
+func (t target) connect(ctx context.Context, dial dialer, names *outbound.Names) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	if t.proxy == nil {
@@ -74,7 +74,8 @@ func (t target) connect(ctx context.Context, dial dialer) (net.Conn, error) {
 		if err != nil {
 			return nil, explain(err, t)
 		}
-		return conn, nil
+		at, _ := netip.ParseAddrPort(t.address) // the dial has read it
+		return names.Track(conn, t.host(), at.Addr()), nil
 	}
 	conn, err := dial(ctx, "tcp", outbound.ProxyAddress(t.proxy))
 	if err != nil {
