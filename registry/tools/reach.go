@@ -1,6 +1,7 @@
 package tools
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 type reach struct {
 	named  *http.Client
 	listed *http.Client
+	names  map[*http.Client]*outbound.Names
 	grants []allowlist.Grant
 	rules  *allowlist.Rules // of the same grants
 }
@@ -37,9 +39,12 @@ func newReach(o *Options) (*reach, error) {
 		return nil, err
 	}
 	options := outbound.TransportOptions{Idle: o.Connections} // there may be thousands of servers
-	r.named = &http.Client{Transport: outbound.NewPool(outbound.Transport(options), secure), CheckRedirect: checkRedirect}
+	named := outbound.NewPool(outbound.Transport(options), secure)
+	r.named = &http.Client{Transport: named, CheckRedirect: checkRedirect}
 	options.Admit = r.checkAddress
-	r.listed = &http.Client{Transport: outbound.NewThirdParty(options, secure, r.grants), CheckRedirect: checkRedirect}
+	listed := outbound.NewThirdParty(options, secure, r.grants)
+	r.listed = &http.Client{Transport: listed, CheckRedirect: checkRedirect}
+	r.names = map[*http.Client]*outbound.Names{r.named: named.Names(), r.listed: listed.Names()}
 	return r, nil
 }
 
@@ -53,6 +58,15 @@ func (r *reach) client(u *url.URL, listed bool) (*http.Client, error) {
 		return nil, allowlist.Denial(fmt.Sprintf("a registry names %s, which is not https; allow: [%q] would let it be asked", allowlist.Of(u), allowlist.Of(u)))
 	}
 	return r.listed, nil
+}
+
+// lastMove is [outbound.Names.LastMove] for the server of a talk.
+func (r *reach) lastMove(ctx context.Context, t *talk) uint64 {
+	u, err := url.Parse(t.remote.URL)
+	if err != nil {
+		return 0
+	}
+	return r.names[t.http].LastMove(ctx, u.Hostname())
 }
 
 // checkAddress returns an error unless a server of a registry may be reached at

@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/watch"
+	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -22,6 +23,8 @@ const (
 	// announce a change whenever they are listed.
 	gatherMin = 500 * time.Millisecond
 	gatherMax = 5 * time.Second
+
+	lookEvery = 5 * time.Second // whether the host name of a stream's server has moved
 )
 
 // Watch implements [registry.Watcher]. It brings the new list when a server
@@ -103,6 +106,7 @@ func (s *Source) follow(ctx context.Context, name string, emit func(registry.Eve
 // stream began, so it is asked for first.
 func (s *Source) relay(ctx context.Context, name string, open *session, emit func(registry.Event)) error {
 	var last []byte
+	move := s.reach.lastMove(ctx, open.talk)
 	for same := 0; ; same++ {
 		document, err := s.poll(ctx, name, emit)
 		if err != nil {
@@ -112,10 +116,8 @@ func (s *Source) relay(ctx context.Context, name string, open *session, emit fun
 			last, same = document, 0
 		}
 		next := time.Now().Add(retry.Backoff{Min: gatherMin, Max: gatherMax}.After(same))
-		select {
-		case <-open.changed:
-		case <-open.ended:
-			return errStreamEnded
+		if err := s.awaitChange(ctx, open, move); err != nil {
+			return err
 		}
 		if err := retry.Sleep(ctx, time.Until(next)); err != nil {
 			return err
@@ -124,6 +126,20 @@ func (s *Source) relay(ctx context.Context, name string, open *session, emit fun
 			<-open.changed
 		}
 	}
+}
+
+// awaitChange waits for an announcement. move is the last one of the server's name when the stream began.
+func (s *Source) awaitChange(ctx context.Context, open *session, move uint64) error {
+	for s.reach.lastMove(ctx, open.talk) <= move {
+		select {
+		case <-open.changed:
+			return nil
+		case <-open.ended:
+			return errStreamEnded
+		case <-time.After(lookEvery):
+		}
+	}
+	return outbound.ErrMoved
 }
 
 // poll asks a server for its tools, emits their record, and returns its document.
