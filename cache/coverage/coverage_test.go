@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/coverage"
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -134,6 +135,20 @@ func TestANewAddressIsNamedAsTheCause(t *testing.T) {
 	}
 	if got := forecast(reads).Groups[0]; got.Cause != "changing_address" || got.Remedy != "" {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestTheForecastSaysWhatNewAddressesWouldGet(t *testing.T) {
+	for address, want := range map[string]string{"10.0.0.1": "would answer 50 to 100 % of the reads", mirror.DefaultUnknownAddress: "would answer 100 % of the reads"} {
+		reads := readsOf(400, func(i int) string { return fmt.Sprint("file", i%2, "#") })
+		for i := 0; i < len(reads); i += 2 {
+			reads[i].Headers = traffic.InternHeaders(traffic.AppendHeader(nil, "X-Forwarded-For", address))
+		}
+		o := lookBack(traffic.Sample{Reads: reads})
+		o.Mirror = new(mirror.Options)
+		if got := o.Summarize().Summary; !strings.Contains(got, want) {
+			t.Errorf("%s: %q, want %q", address, got, want)
+		}
 	}
 }
 

@@ -231,6 +231,10 @@ const allReads = "the reads"
 
 func (o *Outage) sentence(f figure) string {
 	text := fmt.Sprintf("In an outage, the cache would answer %d %% of %s", f.percent, f.of)
+	if least := o.withNewAddresses(f.percent, f.answered); least < f.percent && !o.Real {
+		text = fmt.Sprintf("In an outage, the cache would answer %d to %d %% of %s", least, f.percent, f.of)
+		f.more += " The lower figure holds if clients come from new addresses."
+	}
 	basis := fmt.Sprintf(" That is based on %s in %s.", f.basis, spelled(o.now.Sub(o.Moment), ""))
 	if o.Real { // the moment is not when this outage began
 		text, basis = fmt.Sprintf("It is down. Judging by the last %s, the cache answers %d %%", f.basis, f.percent), ""
