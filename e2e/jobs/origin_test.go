@@ -19,6 +19,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/internal/testkit/relay"
+	"github.com/edgecache/edgecache/mirror"
 )
 
 // A stage is a state of the origin.
@@ -152,7 +153,9 @@ func (o *origin) enter(s stage) {
 
 // isStranger recognizes the requests with which a node gets the last copy of a site's page.
 func isStranger(r *http.Request) bool {
-	return strings.Contains(r.UserAgent(), "edgecache") && strings.HasPrefix(r.Header.Get("X-Forwarded-For"), "192.175.48.")
+	const ofLastRelease = "192.175.48.200"
+	from := r.Header.Get("X-Forwarded-For")
+	return strings.Contains(r.UserAgent(), "edgecache") && (from == mirror.DefaultStrangerAddress || from == ofLastRelease)
 }
 
 func (o *origin) count(r *http.Request) {
