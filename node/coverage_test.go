@@ -86,9 +86,9 @@ func TestAReadThatNoCopyFitsCountsAsFailing(t *testing.T) {
 	for header, want := range map[string]string{
 		`If-Match: "other"`: " [45]. % of the.*Cause:request ",
 		"If-Unmodified-Since: Sat, 01 Jan 2000 00:00:00 GMT": " [45]. % of the.*Cause:request ",
-		"Range: items=0-1":     " [45]. % of the.*Cause:request ",
-		"If-Match: *":          "100 % of the",
-		"Range: bytes=0-0,2-2": "100 % of the",
+		"Range: items=0-1":   " [45]. % of the.*Cause:request ",
+		"If-Match: *":        "100 % of the",
+		"Range: bytes=0-,0-": "100 % of the",
 	} {
 		n := openFleetNode(t, "alone", openPort+fmt.Sprintf(
 			`registries: [{name: api, type: http, address: %q, listen: "127.0.0.1:0", rules: [{path: /a, ttl: 1h}]}]`, originOf(t, "one")))

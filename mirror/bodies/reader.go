@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"time"
 )
 
 // checkedAhead is how much of a file [Reader.Start] checks. Damage that shows later breaks off an
@@ -34,6 +35,24 @@ func (r *Reader) Progress() (length, there int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.length, b.readableLocked()
+}
+
+// Await waits until so many bytes of the body are there, or no more will be kept, or the time is over. It returns how many are there.
+func (r *Reader) Await(bytes int64, timeout time.Duration) (there int64) {
+	b, isOver := r.body, false
+	timer := time.AfterFunc(timeout, func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		isOver = true
+		b.changed.Broadcast()
+	})
+	defer timer.Stop()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for !isOver && b.end == nil && !b.passing && b.readableLocked() < bytes {
+		b.changed.Wait()
+	}
+	return b.readableLocked()
 }
 
 // Start moves to the part of the body that is wanted, and checks its beginning. After an error the

@@ -171,6 +171,15 @@ func (s *Store) Open(key registry.Key, id string) (r *Reader, err error) {
 	return r, err
 }
 
+// Watch is [Store.Open] for a caller that only looks at the progress. Its leaving ends no download.
+func (s *Store) Watch(key registry.Key, id string) (*Reader, error) {
+	r, err := s.Open(key, id)
+	if err == nil {
+		r.ForMember() // like a member, it must not inherit the sender
+	}
+	return r, err
+}
+
 // Has reports whether the store has a body as a whole file. It does not open a file that it has listed,
 // so only [Store.Open] finds out if that is damaged, or of another key.
 func (s *Store) Has(key registry.Key, id string) bool {

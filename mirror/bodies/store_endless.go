@@ -24,6 +24,14 @@ const (
 // yieldTimeout is how long an eviction waits for the room of bodies that may be endless. Each gives up with its next bytes.
 const yieldTimeout = 250 * time.Millisecond
 
+// ExpectEnd says that the body has an end, although its sender has announced no length.
+func (r *Reader) ExpectEnd() {
+	b := r.body
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.outlook = SurelyEnds
+}
+
 func (s *Store) endedSlot(key registry.Key) (slot int, hash uint64) {
 	hash = maphash.Comparable(s.seed, key)
 	return int(hash % uint64(len(s.ended))), hash

@@ -20,7 +20,7 @@ func TestConditionsAndRangesAreAnsweredFromTheWholeRecord(t *testing.T) {
 		{"Range: bytes=-2", 206, "89", "bytes 8-9/10"}, {"Range: bytes=-20", 206, all, "bytes 0-9/10"},
 		{"Range: bytes=9-99999999999999999999", 206, "9", "bytes 9-9/10"},
 		{"Range: bytes=10-", 416, "", "bytes */10"}, {"Range: bytes=10-11", 416, "", "bytes */10"}, {"Range: bytes=-0", 416, "", "bytes */10"},
-		{"Range: bytes=0-1,3-4", 200, all, ""}, {"Range: bytes=4-2", 200, all, ""},
+		{"Range: bytes=0-1,10-", 206, "01", "bytes 0-1/10"}, {"Range: bytes=10-,20-", 416, "", "bytes */10"}, {"Range: bytes=4-2", 200, all, ""},
 		{`Range: bytes=0-0|If-Range: "a,b"`, 206, "0", "bytes 0-0/10"}, {"Range: bytes=0-0|If-Range: " + modified, 206, "0", "bytes 0-0/10"},
 		{`Range: bytes=0-0|If-Range: W/"a,b"`, 200, all, ""}, {`Range: bytes=0-0|If-Range: "c"`, 200, all, ""},
 		{"Range: bytes=0-0|If-Range: " + earlier, 200, all, ""},
@@ -42,11 +42,6 @@ func TestARangeOfAResponseThatIsNotStoredCostsOneRequest(t *testing.T) {
 	const all = "0123456789"
 	n := start(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Etag", `"1"`)
-		if r.URL.Path == "/chunked" {
-			w.(http.Flusher).Flush()
-			fmt.Fprint(w, all)
-			return
-		}
 		http.ServeContent(w, r, "", time.Time{}, strings.NewReader(all))
 	}, func(c *config) { c.mirror.MaxBody = 5 })
 	for i, row := range []struct {
@@ -61,7 +56,6 @@ func TestARangeOfAResponseThatIsNotStoredCostsOneRequest(t *testing.T) {
 		{"/", `Range: bytes=5-|If-None-Match: "1"`, 304, "", "", false},
 		{"/", "Range: bytes=6-7", 206, "67", "bytes 6-7/10", true},
 		{"/", "Range: bytes=-2", 206, "89", "bytes 8-9/10", true},
-		{"/chunked", "Range: bytes=2-4", 200, all, "", false},
 	} {
 		r := n.expect(row.status, fmt.Sprint("GET ", row.path, "?", i), strings.Split(row.headers, "|")...)
 		calls, atOrigin := len(n.calls()), n.lastCall().Header["Range"] != nil

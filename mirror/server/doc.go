@@ -49,7 +49,7 @@
 //	name.go, headers.go, forwarded.go  the cache key; headers that defeat it; X-Forwarded-For
 //	read*.go, content.go               looks a read up, also with cookies, gzip or a body
 //	stored*.go, sendfile_*.go          sends a hit, from memory or a file
-//	condition.go, range.go             conditional requests (304) and Range (206)
+//	condition.go, range*.go            conditional requests (304) and Range (206)
 //	answer.go                          the mirror's own errors, and the error page
 //	pass.go, websocket.go, s3.go       requests that bypass the cache; WebSockets; signed reads
 //	write*.go, upload.go, spool.go     writes and what they invalidate; size and time limits of uploads

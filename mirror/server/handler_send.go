@@ -3,17 +3,15 @@ package server
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/mirror"
-	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -96,7 +94,7 @@ func (c *conn) sendStreamed(k *call, resp *http.Response, from *input) error {
 		if !holds(&c.request, headOfOwn(resp)) {
 			return failedCondition()
 		}
-		if !k.fetchFarRange(&c.request, resp, from) {
+		if !k.fetchRange(&c.request, resp, from) {
 			resp = narrowed(&c.request, resp)
 		}
 	}
@@ -109,33 +107,40 @@ func (c *conn) sendStreamed(k *call, resp *http.Response, from *input) error {
 	return nil
 }
 
-// fetchFarRange makes a whole response the part that the client wants, if that lies too far into the body to wait for it.
-func (k *call) fetchFarRange(r *request, resp *http.Response, from *input) bool {
+// fetchRange makes a whole response the part that the client wants, if the node cannot cut that at once.
+func (k *call) fetchRange(r *request, resp *http.Response, from *input) bool {
 	h := headOfOwn(resp)
-	first, end, ranged := rangeOf(r, h, resp.ContentLength)
-	far, repeatable := ranged && first > bodies.Short && first < end, from != nil && from.order.method == http.MethodGet
-	if !far || !repeatable || unchanged(r, &h.Head) {
+	repeatable := from != nil && from.order.method == http.MethodGet && !isEventStream(resp.Header)
+	applies := asksForPart(r, h) && !unchanged(r, &h.Head) && !isPackedForTransfer(r, h)
+	if !repeatable || !applies || !needsOriginsCut(r, h, resp.ContentLength) {
 		return false
 	}
-	version := headOfOwn(&http.Response{Header: from.Header})
-	o, span := *from.order, fmt.Sprintf("%d-%d", first, end-1)
-	o.set = append(slices.Clip(o.set), setField{Field: mirror.Field{Name: "Range", Value: "bytes=" + span}})
+	o := *from.order
+	o.set = append(slices.Clip(o.set), setField{Field: mirror.Field{Name: "Range", Value: strings.Clone(r.get("Range"))}})
 	part, err := k.carryOut(k.ctx, &o, nil)
 	if err != nil {
 		return false
 	}
-	want := fmt.Sprintf("bytes %s/%d", span, resp.ContentLength)
-	sameVersion := part.Header.Get("Etag") == version.ETag && part.Header.Get("Last-Modified") == version.lastModified
-	if !sameVersion || part.Header.Get("Content-Range") != want {
+	if part.Status != http.StatusPartialContent || !isSameVersion(part.Header, from.Header, resp.ContentLength) {
 		part.Body.Close()
 		return false
 	}
 	from.Body.Close()
 	sent, stream, _ := part.Body.Take() // nobody else has it
-	resp.StatusCode, resp.ContentLength, resp.Body = http.StatusPartialContent, end-first, io.NopCloser(cmp.Or[io.Reader](stream, bytes.NewReader(sent)))
-	maps.DeleteFunc(resp.Header, func(name string, _ []string) bool { return isChecksum(name) })
-	resp.Header.Set("Content-Range", want)
+	makePartial(resp, cmp.Or[io.Reader](stream, bytes.NewReader(sent)), part.Body.Length)
+	if cut := part.Header["Content-Range"]; cut != nil {
+		resp.Header["Content-Range"] = cut
+	} else { // it has the boundary between several ranges
+		resp.Header["Content-Type"] = part.Header["Content-Type"]
+	}
 	return true
+}
+
+// isSameVersion reports whether nothing in the header of a range contradicts that of a whole body, or its length, which may be -1.
+func isSameVersion(part, whole http.Header, length int64) bool {
+	total, hasTotal := lengthOfWhole(part)
+	sameLength := !hasTotal || length < 0 || total == length
+	return sameLength && part.Get("Etag") == whole.Get("Etag") && part.Get("Last-Modified") == whole.Get("Last-Modified")
 }
 
 // endResult counts the request, and ends the lines of its result.

@@ -153,13 +153,15 @@ func (c *conn) readOnce() error {
 		return c.readOnce()
 	}
 	c.fetchGzipSoon(&got)
+	if c.tryRangeAtOrigin(&got) {
+		return nil
+	}
 	return c.deliver(&got)
 }
 
 // cannotPass reports whether a lookup has only found that the request must pass, on a leaf without a way to the origin.
 func (c *conn) cannotPass(got *found) bool {
-	stranded := c.setup.leaf && c.setup.Address == ""
-	return stranded && got.err == nil && got.own.Response == nil && mirror.Status(got.Record) == 0
+	return c.isStranded() && got.err == nil && got.own.Response == nil && mirror.Status(got.Record) == 0
 }
 
 // metOtherParent reports whether a leaf's lookup has failed because the next parent has other

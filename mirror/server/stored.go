@@ -91,7 +91,7 @@ func (h *head) writeLines(rule *mirror.Rule) {
 	exchange := len(text)
 	fields = slices.DeleteFunc(fields, func(f mirror.Field) bool { return mirror.IsPerExchange(f.Name) })
 	if h.Packed {
-		if h.negotiated = lists(fields, "Vary", "Accept-Encoding") || opaque(h.ETag) != h.ETag; h.negotiated { // see [rangeOf]
+		if h.negotiated = lists(fields, "Vary", "Accept-Encoding") || opaque(h.ETag) != h.ETag; h.negotiated { // see [isPackedForTransfer]
 			fields = slices.DeleteFunc(fields, func(f mirror.Field) bool { return f.Name == "Accept-Ranges" })
 		}
 		if !h.archive && !lists(fields, "Vary", "Accept-Encoding") { // caches in front of the mirror must know that not all clients get gzip
@@ -221,7 +221,12 @@ func (c *conn) answerWith(h *head, a *registry.Answer) error {
 		return c.unpack(h, a, bytes.NewReader(body))
 	default:
 		p := partOf(r, h, int64(len(body)))
-		if c.beginPart(p, h, a); c.finishFromFile(h, a.Record, p) {
+		c.beginPart(p, h, a)
+		if p.several != nil {
+			c.sendSeveral(p, seekInDocument(body))
+			return nil
+		}
+		if c.finishFromFile(h, a.Record, p) {
 			return nil
 		}
 		body = body[p.from:p.to]
@@ -242,17 +247,8 @@ func (r *request) mustUnpack(h *head) bool {
 	return h.Packed && !h.archive && !r.fields.AcceptsGzip()
 }
 
-// A part is what a request wants of a body.
-type part struct {
-	from, to, size int64 // to and size are -1 for a body of unknown length
-	ranged         bool
-}
-
-func partOf(r *request, h *head, size int64) part {
-	if from, to, ranged := rangeOf(r, h, size); ranged {
-		return part{from, to, size, true}
-	}
-	return part{to: size, size: size}
+func seekInDocument(document []byte) seeker {
+	return func(s span) (io.Reader, error) { return bytes.NewReader(document[s.from:]), nil }
 }
 
 // beginPart begins the answer with all of a body or a range of it.
@@ -260,6 +256,8 @@ func (c *conn) beginPart(p part, h *head, a *registry.Answer) {
 	switch {
 	case !p.ranged:
 		c.beginStored(h.Status, h.lines, h, a)
+	case p.several != nil:
+		c.beginStored(http.StatusPartialContent, h.partial, h, a)
 	case p.from == p.to:
 		c.beginStored(http.StatusRequestedRangeNotSatisfiable, "Cache-Control: no-store\r\n", h, a)
 		c.out = fmt.Appendf(c.out, "Content-Range: bytes */%d\r\n", p.size)

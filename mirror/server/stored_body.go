@@ -5,9 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"time"
 
-	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -32,11 +30,14 @@ func (c *conn) answerFromBodies(h *head, a *registry.Answer) error {
 		defer release()
 		defer context.AfterFunc(allowed, func() { body.Close() })()
 	}
-	unpacks, p := c.request.mustUnpack(h), part{to: length, size: length}
+	unpacks, p := c.request.mustUnpack(h), allOf(length)
 	if !unpacks {
 		p = partOf(&c.request, h, length)
 	}
-	if c.request.method != http.MethodHead && body.Start(p.from, p.to) != nil {
+	if there != length && !p.isInOrder() {
+		p = allOf(length)
+	}
+	if c.request.method != http.MethodHead && startAt(body, p) != nil {
 		return errBodyLost
 	}
 	if unpacks {
@@ -51,6 +52,8 @@ func (c *conn) sendPart(body *bodies.Reader, p part) {
 	switch {
 	case p.size < 0 || c.relinking.relinks(): // then no range was asked for
 		c.stream(body, p.size)
+	case p.several != nil:
+		c.sendSeveral(p, seekIn(body))
 	case c.inner != nil:
 		c.stream(io.LimitReader(body, p.to-p.from), p.to-p.from)
 	default:
@@ -104,32 +107,31 @@ func (c *conn) copySpan(span bodies.Span) (sent int64, err error) {
 	return sent, err
 }
 
-// hasRangeSoon reports whether the part that a request wants of a record's body is there, or nearly. It waits
-// for a download that is about to get there.
-func (c *conn) hasRangeSoon(h *head, key registry.Key) bool {
-	if h.Body.ID == "" {
-		return true
+// seekIn returns a seeker for a body, which may still be arriving.
+func seekIn(body *bodies.Reader) seeker {
+	if length, there := body.Progress(); there != length { // it may yet lose its file
+		return forwardIn(body)
 	}
-	body, err := c.setup.bodies.Open(key, h.Body.ID)
-	if err != nil {
-		return false
+	return func(s span) (io.Reader, error) { return spanReader{body}, body.Start(s.from, s.to) }
+}
+
+// A spanReader trusts earlier checks of a file, as [conn.sendSpans] does. Otherwise each tiny range would cost the check of a block.
+type spanReader struct{ body *bodies.Reader }
+
+func (r spanReader) Read(p []byte) (int, error) {
+	next, err := r.body.Next(int64(len(p)))
+	if err != nil || next.File == nil {
+		return copy(p, next.Data), err
 	}
-	defer body.Close()
-	length, first := body.Progress()
-	if length < 0 {
-		return false
-	}
-	// Download managers ask for several parts at once. If each passed, the origin would send the body twice.
-	const timeout, glances = 2 * time.Second, 10
-	needed := partOf(&c.request, h, length).from - bodies.Short
-	for n, there := int64(1), first; there < needed; n++ {
-		c.server.batch.Yield()
-		if retry.Sleep(c.server.base, timeout/glances) != nil {
-			return false
+	return next.File.ReadAt(p[:next.Length], next.At)
+}
+
+// startAt moves to the beginning of a part, and checks the file there. After an error the body is missing.
+func startAt(body *bodies.Reader, p part) error {
+	for _, s := range p.several {
+		if err := body.Start(s.from, s.to); err != nil {
+			return err
 		}
-		if _, there = body.Progress(); (there-first)*glances < (needed-first)*n { // too slow to arrive in time
-			return false
-		}
 	}
-	return true
+	return body.Start(p.from, p.to)
 }

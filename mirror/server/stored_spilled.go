@@ -93,7 +93,7 @@ func (c *conn) beginSpilled(h *head, a *registry.Answer, file *bodies.Reader, le
 		return func() { c.stream(body, -1) }, nil
 	}
 	p := partOf(&c.request, h, length)
-	if file.Start(p.from, p.to) != nil {
+	if startAt(file, p) != nil {
 		return nil, errBodyLost
 	}
 	c.beginPart(p, h, a)
