@@ -50,3 +50,12 @@ func TestTheTTLOfAnImmutableFileYieldsToTheOrigin(t *testing.T) {
 		}
 	}
 }
+
+func TestTheOperatorsTTLSharesAnImmutableFileAmongAddresses(t *testing.T) {
+	n, say := startSaying(t, behindBalancer, ruled(mirror.Rule{Path: "*.jar", Immutable: true, TTL: new(time.Hour)}))
+	say(utterance{200, "", "file"})
+	n.expect(200, "GET /a.jar", "X-Forwarded-For: 198.51.100.1")
+	if r := n.expect(200, "GET /a.jar", "X-Forwarded-For: 198.51.100.2"); !r.hit() {
+		t.Errorf("another address gets %s", r)
+	}
+}

@@ -42,6 +42,7 @@ func judge(o *mirror.Options, name string, rule *mirror.Rule, status int, h http
 	var implied bool
 	if !ruled && !o.Website {
 		ttl, implied = ttlOfContent(o, name, rule, status, h, explicit || private || cc.NoStore || cc.NoCache || cc.MustRevalidate)
+		ruled = implied && rule.TTL != nil && *rule.TTL > 0 // that of an immutable file is the operator's word too
 	}
 	if o.Strict && !explicit {
 		if modified, ok := mirror.ParseDate(h.Get("Last-Modified")); ok {
@@ -113,7 +114,7 @@ func (s *Source) WindowSources(rec *registry.Record) (fresh, served string) {
 	_, byContent := ttlOfContent(&s.options, rec.Key.Name, rule, mirror.Status(rec), s.options.Head(rec).Header(), false)
 	switch ttl, ruled := rule.TTLOf(mirror.Status(rec)); {
 	case !ruled && byContent && rec.Wishes.TTL > 0:
-		fresh = "the key content or immutable of a rule"
+		fresh = "the digest in its URL, or a rule with immutable"
 	case !ruled && rec.Wishes.TTL <= 0:
 		fresh = origin + ", which allow no TTL; a rule can set one"
 	case !ruled:
