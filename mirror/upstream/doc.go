@@ -21,7 +21,7 @@
 //	servers*.go                       failover among the origin's servers; connection pools
 //	service*.go                       an origin that is a service; its deploys
 //	hosts*.go                         second hosts, and hosts to which a registry redirects
-//	auth.go, login*.go, refusal.go    the node's login, bearer tokens, a refused credential
+//	auth.go, login*.go, refusal*.go   the node's login, bearer tokens, a refused credential
 //	identity*.go                      which settings and login a stored response belongs to
 //	manifest.go, digest.go, batch.go  container manifests and their digests; Git LFS
 //	put.go, trial.go                  what a handler stores; whether other settings would store

@@ -20,7 +20,7 @@ func Judge(strict bool, rule mirror.Rule, status int, h http.Header, now time.Ti
 func (s *Source) NoteRefusal() error {
 	req := &request{url: s.base}
 	err := s.addConfigured(&req.fields)
-	s.noteRefusal(req, response{outbound.ReplyOf(&http.Response{StatusCode: http.StatusUnauthorized}), req})
+	s.noteRefusal(req, response{outbound.ReplyOf(&http.Response{StatusCode: http.StatusUnauthorized}), req}, "")
 	return err
 }
 

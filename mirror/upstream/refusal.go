@@ -29,7 +29,8 @@ type refusal struct {
 	logged atomic.Pointer[time.Time] // when the log has last said so
 	of     atomic.Pointer[string]    // the refused credential; nil: followCredential does not run
 
-	status    atomic.Int32 // of the last refusal
+	status    atomic.Int32           // of the last refusal
+	code      atomic.Pointer[string] // of the last refusal, see [Source.loginErrorOf]
 	forbidden mirror.ForbiddenPaths
 	realm     atomic.Pointer[string] // one that the origin names, and that has not got the login; nil: none
 }
@@ -37,21 +38,30 @@ type refusal struct {
 // Refusal returns an error if the origin has refused the node's present credential, and has
 // accepted no request since.
 func (s *Source) Refusal() error {
-	switch realm := s.refusal.realm.Load(); {
-	case !s.refusal.Holds(refusalLasts):
+	if !s.refusal.Holds(refusalLasts) {
 		return nil
+	}
+	switch realm, code := s.refusal.realm.Load(), s.refusal.code.Load(); {
 	case realm != nil:
 		return fault.Mark(fault.Credential, fmt.Errorf("the origin wants a token from %.200s, which gets this node's login only if it is in hosts", *realm))
+	case slices.Contains(clockCodes, *code):
+		return fault.Mark(fault.Credential, fmt.Errorf("the origin refuses this node's signature with %s, so this machine's clock is wrong", *code))
+	case *code != "":
+		return fault.Mark(fault.Credential, fmt.Errorf("the origin refuses this node's credential with %s", *code))
 	case s.refusal.status.Load() == http.StatusForbidden:
 		return mirror.ErrForbidden
 	}
 	return mirror.ErrRefused
 }
 
-// noteRefusal notes what a response says of the node's credential, and reports whether that is refused.
+// noteRefusal notes what a response says of the node's credential. It reports whether the response refuses only that, and so
+// says nothing about its URL. code is the result of [Source.loginErrorOf].
 // A 403 for a write says nothing, because the credential may be meant only for reads.
-func (s *Source) noteRefusal(req *request, resp response) bool {
+func (s *Source) noteRefusal(req *request, resp response, code string) bool {
 	switch r := s.refusal; {
+	case code != "":
+		s.beginRefusal(req.fields, resp.StatusCode, code)
+		return true
 	case !s.ownCredential:
 	case resp.to.url.Host != s.base.Host: // a second host gets no credential
 	case resp.StatusCode < http.StatusBadRequest:
@@ -59,16 +69,20 @@ func (s *Source) noteRefusal(req *request, resp response) bool {
 		r.forbidden.NoteServed(req.url.Path)
 	case resp.to.fields.Get("Authorization") != req.fields.Get("Authorization"): // a realm has accepted the login
 	case !isRefusal(headers.Status(resp.Response())) || !s.onlyOwnCredential(req.fields):
-	case resp.StatusCode == http.StatusUnauthorized, req.onlyReads() && r.forbidden.NoteForbidden(req.url.Path):
-		s.beginRefusal(req.fields, resp.StatusCode)
+	case lacksOnlyScope(req, resp):
+	case resp.StatusCode == http.StatusUnauthorized:
+		s.beginRefusal(req.fields, resp.StatusCode, "")
 		return true
+	case req.onlyReads() && r.forbidden.NoteForbidden(req.url.Path): // the operator must know, but each still concerns its URL
+		s.beginRefusal(req.fields, resp.StatusCode, "")
 	}
 	return false
 }
 
-func (s *Source) beginRefusal(sent mirror.Fields, status int) {
+func (s *Source) beginRefusal(sent mirror.Fields, status int, code string) {
 	r, now := s.refusal, time.Now()
 	r.status.Store(int32(status))
+	r.code.Store(&code)
 	r.Refused(now)
 	if credential := s.credentialIn(sent); r.of.Swap(&credential) == nil {
 		time.AfterFunc(credentialEvery, s.followCredential)
@@ -76,8 +90,13 @@ func (s *Source) beginRefusal(sent mirror.Fields, status int) {
 	last := r.logged.Load()
 	if due := last == nil || now.Sub(*last) >= logRefusalAgain; due && r.logged.CompareAndSwap(last, &now) {
 		remedy := "correct headers or token_file"
-		if realm := r.realm.Load(); realm != nil {
+		switch realm := r.realm.Load(); {
+		case realm != nil:
 			remedy = fmt.Sprintf("add its realm %.200s to hosts", *realm)
+		case slices.Contains(clockCodes, code):
+			remedy = "set this machine's clock"
+		case s.auth != nil:
+			remedy = "correct the section auth"
 		}
 		s.options.Logger.Warn("the origin refuses this node's credential: "+remedy, "registry", s.options.Name, "status", status)
 	}

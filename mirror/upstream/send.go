@@ -78,19 +78,19 @@ func (s *Source) roundTrip(ctx context.Context, ended func(), origin *servers, r
 	if err != nil {
 		return nil, withoutSecrets(err)
 	}
-	if err := s.accept(req, resp, r, ended); err != nil {
+	if err := s.accept(origin, req, resp, r, ended); err != nil {
 		return nil, err
 	}
 	return resp.Reply, nil
 }
 
 // accept turns the origin's response into one for clients.
-func (s *Source) accept(req *request, resp response, r *mirror.Passed, ended func()) error {
+func (s *Source) accept(origin *servers, req *request, resp response, r *mirror.Passed, ended func()) error {
 	if s.options.IsOfRegistry(r.Target) { // Harbor begins a session for each request, which no client of this API needs
 		resp.Del("Set-Cookie")
 	}
 	spendsQuota := tellsOfQuota(resp.Reply)
-	refusesLogin := !spendsQuota && s.noteRefusal(req, resp) && resp.StatusCode == http.StatusUnauthorized
+	refusesLogin := !spendsQuota && s.noteRefusal(req, resp, s.loginErrorOf(origin, req, resp, r.Target))
 	_, switched := resp.Body().(io.ReadWriteCloser)
 	switched = switched && r.WebSocket && strings.EqualFold(resp.Get("Upgrade"), "websocket")
 	if resp.StatusCode < http.StatusOK && !switched {
