@@ -354,6 +354,9 @@ func (g *mirrorGuest) Invalidate(mode registry.Mode, selectors []registry.Select
 		return err
 	}
 	g.told = &audit.Entry{Began: time.Now()}
+	if len(selectors) == 0 { // a write that concerns no entry still belongs in the audit log
+		return nil
+	}
 	return g.control.server.invalidateAll(mode, selectors, by, g.told)
 }
 

@@ -109,13 +109,17 @@ func (o *Options) selectorsOf(target string) []registry.Selector {
 		return nil
 	}
 	// A site's scripts load the data of a page from its path with a query.
-	// Any parameter of a path that passes may be a secret. Copies can still exist: from before
-	// the rule, or on a member with other rules, which may drop or sort parameters.
+	// Any parameter of a path that passes may be a secret, and a handler may still store responses there.
 	if path, _, asks := strings.Cut(strings.TrimSuffix(exact.Prefix, "#"), "?"); o.Website || asks && o.Rule("/"+path).Pass {
 		return []registry.Selector{{Key: exact.Key, Prefix: path + "?"}, {Key: exact.Key, Prefix: path + "#"}}
 	}
 	stored, _ := o.Respelled(exact) // the cache cannot respell a URL that lacks its secrets
 	return []registry.Selector{exact, stored}
+}
+
+// PassesAll reports whether a selector lies within one path, and the rule of that path has pass.
+func (o *Options) PassesAll(s registry.Selector) bool {
+	return s.Key.Registry == o.Name && strings.ContainsAny(s.Prefix, "?#") && o.RuleOfName(s.Prefix).Pass
 }
 
 // resolve returns the target that a link in the response to another target means, or

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/mirror/stranger"
@@ -39,7 +40,7 @@ func (c *conn) write() error {
 	if len(expected) == 0 { // its method or its rule says that it only reads
 		c.counted.Writes, c.counted.Reason = false, traffic.ReasonMethod
 	}
-	defer c.setup.pending.Begin(c.setup.cache.OfWrite(expected))()
+	defer c.setup.pending.Begin(c.toInvalidate(expected))()
 	// The origin goes on when the client leaves, and an invalidation before its answer
 	// would come too early.
 	ctx, cancel := context.WithCancel(c.server.base)
@@ -145,8 +146,22 @@ func (c *conn) invalidate(mode registry.Mode, response http.Header) bool {
 	if len(changed) == 0 {
 		return false
 	}
-	_ = c.guest.Invalidate(mode, c.setup.cache.OfWrite(changed)) // the write has happened, even if a node is dead
+	_ = c.guest.Invalidate(mode, c.toInvalidate(changed)) // the write has happened, even if a node is dead
 	return true
+}
+
+// toInvalidate returns the selectors that other nodes must hear of. It leaves out the paths of which nothing
+// can be stored, so that a form there waits for no disk and no member.
+func (c *conn) toInvalidate(changed []registry.Selector) []registry.Selector {
+	if !c.setup.hasHandlers() { // with the Cache API, a handler can store under any path of its mirror
+		changed = slices.DeleteFunc(slices.Clone(changed), c.setup.PassesAll)
+	}
+	return c.setup.cache.OfWrite(changed)
+}
+
+func (s *setup) hasHandlers() bool {
+	isOwn := func(h web.Named) bool { return registry.MatchAny(h.Registries, s.Name) }
+	return slices.ContainsFunc(s.handlers(), isOwn)
 }
 
 func coversNothing(s registry.Selector) bool { return !utf8.ValidString(s.Prefix) }

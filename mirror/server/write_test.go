@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	httpd "github.com/edgecache/edgecache/http"
@@ -212,6 +213,43 @@ func TestAReadOfWebDAVInvalidatesNothing(t *testing.T) {
 		n.expect(200, method+" /a")
 		if r := n.expect(200, "GET /a"); r.hit() != keeps {
 			t.Errorf("after %s: %s", method, r)
+		}
+	}
+}
+
+func TestAWriteToAPathThatPassesInvalidatesOnlyWhatItsRuleOrItsAnswerNames(t *testing.T) {
+	for _, website := range []bool{false, true} {
+		var waits atomic.Int32
+		n := start(t, obedient, func(c *config) {
+			c.mirror.Website = website
+			c.mirror.Rules = []mirror.Rule{{Path: "/cart/order", Pass: true, Invalidate: []string{"/list/"}}, {Path: "/cart/*", Pass: true}}
+			c.await = func(context.Context) (registry.Confirmation, error) {
+				waits.Add(1)
+				return registry.Confirmation{}, nil
+			}
+		})
+		n.outdated()
+		for _, row := range []struct {
+			request, headers string
+			status           int
+			want             string
+			waits            int32
+		}{
+			{"POST /cart/add?item=1", "X-Status: 200", 200, "", 0},
+			{"DELETE /cart/1", "X-Status: 204", 204, "", 0},
+			{"POST /cart/add", "X-Status: 303|X-Location: /cart/show", 303, "", 0},
+			{"POST /cart/add", "X-Status: 504", 504, "", 0},
+			{"POST /cart/add", "X-Status: 303|X-Location: /c", 303, "/c", 1},
+			{"POST /cart/order", "X-Status: 200", 200, "/list/1 /list/2", 1},
+		} {
+			audited := len(n.audits())
+			n.expect(row.status, row.request, strings.Split(row.headers, "|")...)
+			if waited, got := waits.Swap(0), n.outdated(); got != row.want || waited != row.waits {
+				t.Errorf("%s, %s: %d waits for members, and %q is outdated, want %d and %q", row.request, row.headers, waited, got, row.waits, row.want)
+			}
+			if len(n.audits()) != audited+1 {
+				t.Errorf("%s, %s: the audit log lacks it", row.request, row.headers)
+			}
 		}
 	}
 }
