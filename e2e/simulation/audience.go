@@ -74,7 +74,6 @@ func (p publication) invitesCrawlers() bool { return p == linked || p == mapped 
 type resource struct {
 	path, mediaType, cacheControl string
 	publication                   publication // only on a site
-	immutable                     bool        // the protocol says that its name never changes
 	varies, tagged, dated         bool        // it has Vary, ETag and Last-Modified
 
 	editions []edition

@@ -93,9 +93,6 @@ func (d deployment) goesByAddress(r *resource, c client) bool {
 
 // lifetime returns how long a response may be reused while the origin works.
 func (d deployment) lifetime(r *resource) time.Duration {
-	if r.immutable && d.ttl == 0 && r.maxAge() == 0 && !r.says("no-cache", "max-age=0") {
-		return 365 * 24 * time.Hour
-	}
 	return max(r.maxAge(), d.ttl)
 }
 

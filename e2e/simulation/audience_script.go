@@ -127,7 +127,7 @@ func (s *audienceScript) draw(a audience) *resource {
 		r.publication = pick(s.rng, []publication{linked, linked, linked, linked, mapped, unfollowed, disallowed, mailed})
 		r.path, r.mediaType = "/"+string(r.publication)+r.path+kind[0], kind[1]
 	case s.hasPackages() && a != eachRequest && s.chance(60):
-		r.path, r.mediaType, r.immutable = r.path+"/-/lib-1.0.0.tgz", "application/octet-stream", s.profile == "npm"
+		r.path, r.mediaType = r.path+"/-/lib-1.0.0.tgz", "application/octet-stream"
 	}
 	s.origin.resources[r.path] = r
 	return r
