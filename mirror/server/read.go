@@ -136,6 +136,10 @@ func (c *conn) readOnce() error {
 	if c.renameAsHead(&got) {
 		got = c.peek()
 	}
+	if c.asksWhetherOriginHas() {
+		c.query.MaxAge = 0
+		got.final = false
+	}
 	if !got.final && !c.needsPlain(&got) {
 		c.server.batch.Yield()
 		got = c.fetch()
