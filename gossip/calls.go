@@ -16,12 +16,11 @@ import (
 //
 //	call  = kind, number (8 bytes), request
 //	reply = kind, number (8 bytes), answer; an empty answer says that the node is busy
-//	offers = as call, for the cache; only 0.8 sends them, to a replica whose size it has not heard
 //	parcels = kind, number (8 bytes), read (8 bytes; as of a copy), offers with copies
 const (
 	kindCall = 0x68 + iota
 	kindCallReply
-	kindOffers
+	_ // releases before 0.9 have used this number
 	kindParcels
 )
 
@@ -115,7 +114,7 @@ func callFrame(kind byte, number uint64, body []byte) []byte {
 
 // aboutCalls reports whether a frame is handled by receiveCallFrame.
 func aboutCalls(data []byte) bool {
-	return len(data) > 0 && data[0] >= kindCall && data[0] <= kindParcels
+	return len(data) > 0 && (data[0] == kindCall || data[0] == kindCallReply || data[0] == kindParcels)
 }
 
 // receiveCallFrame handles a call or a reply. Only members are served.
@@ -126,9 +125,9 @@ func (d *driver) receiveCallFrame(conn protocol.Conn, data []byte) {
 	}
 	number, body := binary.BigEndian.Uint64(data[1:]), data[callHead:]
 	from, ready := d.core.Peer(conn)
-	serve, most := n.serverOf(data[0])
+	serve, most := n.calls.serve, mostServed
 	if data[0] == kindParcels && ready {
-		serve = d.serverOfParcels(conn, from, body)
+		serve, most = d.serverOfParcels(conn, from, body), mostServed/2 // parcels take long, and leave room for other calls
 	}
 	switch {
 	case data[0] == kindCallReply && len(body) == 0:
@@ -143,14 +142,6 @@ func (d *driver) receiveCallFrame(conn protocol.Conn, data []byte) {
 			s.Send(callFrame(kindCallReply, number, serve(n.ctx, uint64(from), body)))
 		})
 	}
-}
-
-// serverOf returns who answers a kind of call, or nil, and up to how many calls may be served with it. Offers take long, and leave room for the others.
-func (n *Node) serverOf(kind byte) (serve server, most int) {
-	if kind < kindOffers {
-		return n.calls.serve, mostServed
-	}
-	return n.local.TakeOffers, mostServed / 2
 }
 
 // count changes the number of calls that are being served, unless it would be too high.

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	outdatedFault  = "runs a release before 0.8, and is refused"
-	outdatedRemedy = "upgrade to 0.8 first"
+	outdatedFault  = "runs a release before 0.9, and is refused"
+	outdatedRemedy = "upgrade to 0.9 first"
 )
 
 // outdated has the nodes that this node has refused because their release is too old.

@@ -14,7 +14,7 @@ import (
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
 
-const upgradeFirst = "upgrade to 0.8 first"
+const upgradeFirst = "upgrade to 0.9 first"
 
 // A releasedPeer says the hello of a release, and notes what it is sent.
 type releasedPeer struct {
@@ -58,9 +58,9 @@ func asksForUpgrade(m *member) bool {
 	return strings.Contains(fmt.Sprint(m.node.Faults()), upgradeFirst)
 }
 
-func TestAPeerIsRefusedUntilItRunsRelease08(t *testing.T) {
+func TestAPeerIsRefusedUntilItRunsRelease09(t *testing.T) {
 	t.Parallel()
-	for _, minor := range []uint32{0, 3, 10} { // the three forms of a hello
+	for _, minor := range []uint32{0, 3, 11} { // the three forms of a hello
 		said := &logBuffer{}
 		m := newMember(t, "edge-1", registrytest.NewFake("r"), func(o *gossip.Options) { o.Logger = slog.New(slog.NewTextHandler(said, nil)) })
 		m.start()
@@ -77,14 +77,14 @@ func TestAPeerIsRefusedUntilItRunsRelease08(t *testing.T) {
 		if peer.shown.Load() || !strings.Contains(said.String(), upgradeFirst) {
 			t.Errorf("1.%d: it got other frames: %t; the log: %s", minor, peer.shown.Load(), said)
 		}
-		peer.minor.Store(11)
+		peer.minor.Store(12)
 		dialUntil("the peer is let in", func() bool { return peer.shown.Load() && !asksForUpgrade(m) })
 	}
 }
 
-func TestANodeThatJoinsAReleaseBefore08SaysWhyItIsUnsynced(t *testing.T) {
+func TestANodeThatJoinsAReleaseBefore09SaysWhyItIsUnsynced(t *testing.T) {
 	t.Parallel()
-	peer := newReleasedPeer(t, 10)
+	peer := newReleasedPeer(t, 11)
 	m := newMember(t, "edge-1", registrytest.NewFake("r"), func(o *gossip.Options) { o.Join = []string{peer.Addr().String()} })
 	m.start()
 	testkit.Eventually(t, "the node names the remedy", func() error {

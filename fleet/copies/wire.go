@@ -47,9 +47,9 @@ type item struct {
 const (
 	flagHolds = 1 << iota
 	flagRenews
-	flagSince  // without it, the question's time is Batch
-	flagAnyKey // always set, because a parent of 0.8 would otherwise leave out the names of any keys
-	flagBodies // always set, because a parent of 0.8 would otherwise put bodies into the records
+	flagSince // without it, the question's time is Batch
+	_         // releases up to 0.9 set this bit
+	_         // and this one
 	flagWarms
 	flagProof
 	flagThrough
@@ -69,10 +69,10 @@ const (
 	flagUnsynced
 )
 
-// flagUnreadable is of a failure. No bit is free, and earlier releases ignore this one there.
+// flagUnreadable is of a failure. No bit is free, and a failure has no other use for this one.
 const flagUnreadable = flagPartial
 
-// modeSettled, beside the mode of an answer, says that Settled follows. A legacy leaf gets none.
+// modeSettled, beside the mode of an answer, says that Settled follows.
 const modeSettled = 1 << 7
 
 func flag(f byte, set bool) byte {
@@ -93,8 +93,7 @@ func appendTimes(b []byte, times ...time.Duration) []byte {
 
 func appendQuestion(b []byte, q *question) []byte {
 	b = binary.AppendUvarint(b, q.id)
-	b = append(b, flag(flagHolds, q.Holds)|flag(flagRenews, q.Renews)|flag(flagSince, q.Since != 0)|
-		flagAnyKey|flagBodies|flag(flagWarms, q.Warms)|
+	b = append(b, flag(flagHolds, q.Holds)|flag(flagRenews, q.Renews)|flag(flagSince, q.Since != 0)|flag(flagWarms, q.Warms)|
 		flag(flagProof, q.Proof)|flag(flagSpare, q.Spare)|flag(flagThrough, q.Through != ""))
 	b = wire.AppendText(wire.AppendText(wire.AppendText(b, q.Registry), q.Name), q.Shape)
 	if q.Through != "" {

@@ -22,13 +22,13 @@ const Minor = MinorOfHashedURLs
 // MinorOfHashedURLs is the first version whose leaf understands an invalidation with the digests of a URL.
 const MinorOfHashedURLs = 7
 
-// oldestMinor is the version of release 0.8. Each end refuses a peer below it.
-const oldestMinor = 6
+// oldestMinor is the version of release 0.9. Each end refuses a peer below it.
+const oldestMinor = 7
 
 // The leaf shows both texts, so they name the end that is too old.
 var (
-	errOldLeaf   = errors.New("the leaf's release is too old: upgrade to 0.8 first; install 0.8 on the leaf, and restart it")
-	errOldParent = errors.New("the parent's release is too old: upgrade to 0.8 first")
+	errOldLeaf   = errors.New("the leaf's release is too old: upgrade to 0.9 first; install 0.9 on the leaf, and restart it")
+	errOldParent = errors.New("the parent's release is too old: upgrade to 0.9 first")
 )
 
 // MaxDepth is how many leaves may be in a row below a member. Each uses up a part of

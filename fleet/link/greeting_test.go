@@ -16,10 +16,10 @@ import (
 	"github.com/edgecache/edgecache/internal/testkit"
 )
 
-const upgradeFirst = "upgrade to 0.8 first"
+const upgradeFirst = "upgrade to 0.9 first"
 
-// Release 0.3 says no minor version, 0.7 says 5, and 0.8 says 6.
-var isRefusedWith = map[string]bool{``: true, `,"minor":5`: true, `,"minor":6`: false}
+// Release 0.3 says no minor version, 0.8 says 6, and 0.9 says 7.
+var isRefusedWith = map[string]bool{``: true, `,"minor":6`: true, `,"minor":7`: false}
 
 // A logText is a log that a test may read meanwhile.
 type logText struct {
@@ -53,7 +53,7 @@ func exchange(conn net.Conn, greeting string) (string, error) {
 	return string(text), err
 }
 
-func TestAParentRefusesALeafBeforeRelease08(t *testing.T) {
+func TestAParentRefusesALeafBeforeRelease09(t *testing.T) {
 	t.Parallel()
 	for minor, isRefused := range isRefusedWith {
 		var log logText
@@ -99,7 +99,7 @@ func welcoming(t *testing.T, welcome string) (string, *atomic.Bool) {
 	return port.Addr().String(), taken
 }
 
-func TestALeafRefusesAParentBeforeRelease08(t *testing.T) {
+func TestALeafRefusesAParentBeforeRelease09(t *testing.T) {
 	t.Parallel()
 	for minor, isRefused := range isRefusedWith {
 		address, taken := welcoming(t, `{"name":"core","place":{"cluster":["0"],"chain":[{"id":"1","name":"core"}],"good":true}`+minor+`}`)

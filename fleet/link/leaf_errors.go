@@ -22,7 +22,7 @@ const (
 	whereProxy = "parent.proxy or HTTPS_PROXY"
 )
 
-var errProtocol = errors.New("it does not know leaves: if it is an older edgecache, upgrade to 0.8 first; otherwise " + whatToDial)
+var errProtocol = errors.New("it does not know leaves: if it is an older edgecache, upgrade to 0.9 first; otherwise " + whatToDial)
 
 // explain says what a failed greeting means, and what would be right. The same fault
 // gives the same text, so that it is logged once.

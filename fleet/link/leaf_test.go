@@ -63,7 +63,7 @@ func TestAParentThatDoesNotKnowLeavesIsCalledOlder(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer old.Close()
-	openLeaf(t, "leaf", dialing(old.Addr().String())).awaitProblem(t, "upgrade to 0.8 first")
+	openLeaf(t, "leaf", dialing(old.Addr().String())).awaitProblem(t, "upgrade to 0.9 first")
 }
 
 func TestALeafTakesMembersThatItHasNeverMet(t *testing.T) {

@@ -31,7 +31,7 @@ func (l *Leaf) process() process {
 
 // news are a part of one parent's roster, for another node.
 type news struct {
-	Now     time.Time        `json:"now"` // by the sender's clock; zero: the sender is too old to have a roster
+	Now     time.Time        `json:"now"` // by the sender's clock
 	Entries []roster.Entry   `json:"entries,omitempty"`
 	Refused []roster.Refusal `json:"refused,omitzero"` // nil: as before
 }

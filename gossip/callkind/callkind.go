@@ -2,7 +2,7 @@
 // channel for their calls, and a node gives each call to the package that its kind belongs to.
 package callkind
 
-// The calls of package rollout begin with a brace. A node of 0.8 answers 'L', so that letter is not free.
+// The calls of package rollout begin with a brace.
 const (
 	Challenge = 'A'
 	Roster    = 'C'

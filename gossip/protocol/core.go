@@ -42,7 +42,7 @@ type Config struct {
 	Members []Member // as they were last saved
 
 	// Cluster is a random id for the cluster, which this node uses if that has none yet.
-	// With 0, it gives none, as release 0.8 does.
+	// With 0, it gives none.
 	Cluster NodeID
 
 	// KeepRows is how many rows of members that are out stay when older ones are

@@ -6,9 +6,9 @@ const (
 	Major = 1
 	Minor = 12
 
-	// LeastMinor is the minor version of release 0.8. The caller refuses older nodes,
+	// LeastMinor is the minor version of release 0.9. The caller refuses older nodes,
 	// so a core never meets one.
-	LeastMinor = 11
+	LeastMinor = 12
 )
 
 // A Hello is the first message on a stream, in both directions.

@@ -11,7 +11,7 @@ const clusterName = "cluster"
 // formFor is how long a cluster forms at most, counted by each member from its own start.
 const formFor = 600 * Second
 
-// clusterRow looks like a barred key, so that nodes of 0.8 keep it, hide it and pass it on.
+// clusterRow looks like a barred key, because disks and nodes of 0.9 have it in that form.
 func clusterRow(id NodeID) Member {
 	return Member{ID: id, Out: true, Expelled: true, Key: true, Name: clusterName}
 }
@@ -27,8 +27,8 @@ const (
 	established              // it unites with another only by an order
 )
 
-// stageOf returns the stage of a list. Releases up to 0.8 begin a cluster without its row,
-// and such a cluster is established.
+// stageOf returns the stage of a list. The disks of releases up to 0.8 have a cluster without
+// its row, and such a cluster is established.
 func stageOf(list []Member) stage {
 	switch {
 	case slices.ContainsFunc(list, func(m Member) bool { return m.isCluster() && m.In }):
@@ -67,8 +67,8 @@ func (c *Core) beginCluster() {
 	c.sendStates(false) // before any record, see admitList
 }
 
-// establish ends the forming of the cluster when it is time. It also gives a cluster
-// from 0.8 or before its row. If several members do that at once, it has several.
+// establish ends the forming of the cluster when it is time. It also adds the row to a cluster
+// whose disks lack it. If several members do that at once, the cluster has several.
 func (c *Core) establish() {
 	f := c.currentFormation()
 	done := f.stage == established && f.hasRow

@@ -11,7 +11,7 @@ const floorID NodeID = 0 // the lowest, so that the floor comes first in a list
 
 const keptRows = 32
 
-// floorRow looks like a key, because disks and nodes of 0.8 have it in that form.
+// floorRow looks like a key, because disks and nodes of 0.9 have it in that form.
 func floorRow(floor uint64) Member {
 	return Member{ID: floorID, Entry: floor, Out: true, Key: true, Name: "dropped-rows"}
 }

@@ -63,12 +63,12 @@ func TestNoRowIsDroppedWhileAMemberOfItsTimeIsAway(t *testing.T) {
 	mustList(t, a, map[string]int{"alive": 2, "failed": 1, "left": 100, "expelled": 1})
 }
 
-// Such a node counts its own entries from 1.
-func TestAnOlderNodeThatEntersBelowTheFloorIsToldToEnterAgain(t *testing.T) {
+// A node that has not heard of the floor counts its own entries from 1.
+func TestANodeThatEntersBelowTheFloorIsToldToEnterAgain(t *testing.T) {
 	_, a, _ := afterChurn(t)
 	entering := row(7, 1)
 	entering.In = false
-	a.step(protocol.Connected{Conn: 99, Peer: protocol.Hello{Major: protocol.Major, Minor: protocol.LeastMinor, Node: 7, Epoch: 1}})
+	a.step(protocol.Connected{Conn: 99, Peer: protocol.Hello{Major: protocol.Major, Minor: protocol.Minor, Node: 7, Epoch: 1}})
 	a.step(protocol.Received{Conn: 99, Frame: protocol.State{Full: true, Heartbeat: 1, Members: []protocol.Member{row(1, 1), entering}}})
 	state, _ := sent[protocol.State](a)
 	if !slices.ContainsFunc(state.Members, func(m protocol.Member) bool { return m.ID == 7 && m.Out && m.Entry > state.Members[0].Entry }) {

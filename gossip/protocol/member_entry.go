@@ -90,7 +90,7 @@ func (c *Core) mayBegin() bool {
 	}
 	waited := c.now - max(c.start, c.lastRefused)
 	for _, p := range c.peers {
-		if p.screened || p.accepted && (!p.receivedFull || p.hello.Node < c.config.Self.Node) {
+		if p.accepted && (!p.receivedFull || p.hello.Node < c.config.Self.Node) {
 			return false
 		}
 		if p.accepted && len(c.notApplied(p.node)) > 0 {

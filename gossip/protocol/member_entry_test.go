@@ -68,13 +68,12 @@ func TestAMemberThatIsRefusedStaysOne(t *testing.T) {
 	}
 }
 
-// An older node is shown nothing before its first state. It counts as found by
-// then, and may know of a cluster.
-func TestWhoWaitsForAnOlderNodesStateBeginsNoCluster(t *testing.T) {
+// A node counts as found before its first state has come, and may know of a cluster.
+func TestWhoWaitsForAPeersStateBeginsNoCluster(t *testing.T) {
 	c := newCluster(t)
 	n := c.start(1, protocol.Config{Join: true, Alone: protocol.Forever})
 	c.run(5 * second)
-	n.step(protocol.Connected{Conn: 9, Peer: protocol.Hello{Major: protocol.Major, Minor: protocol.LeastMinor, Node: 2, Epoch: 1}})
+	n.step(protocol.Connected{Conn: 9, Peer: protocol.Hello{Major: protocol.Major, Minor: protocol.Minor, Node: 2, Epoch: 1}})
 	n.step(protocol.Searched{All: true})
 	if c.run(second); n.until != 0 {
 		t.Errorf("synced until %d in a cluster of its own", n.until)

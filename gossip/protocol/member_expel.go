@@ -33,7 +33,7 @@ func (c *Core) continueExpelling() {
 
 // barred returns the entry that bars a key: with this key alone, only members
 // are let in. The entry looks like an expelled member, because disks and nodes
-// of 0.8 have it in that form.
+// of 0.9 have it in that form.
 func barred(key NodeID) Member {
 	return Member{ID: key, Out: true, Expelled: true, Key: true, Name: "key-" + key.String()}
 }

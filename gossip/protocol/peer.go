@@ -34,8 +34,7 @@ type peer struct {
 	gathered             bool // neither end had a cluster at its first state
 	seeking, toldSeeking bool // the last [Seeking] that was received, and sent
 
-	screened bool // it waits for its first state, see screen
-	twin     bool // the other end has this node's id
+	twin bool // the other end has this node's id
 }
 
 type heartbeat struct {

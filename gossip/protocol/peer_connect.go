@@ -24,8 +24,6 @@ func (c *Core) connect(e Connected) {
 	case c.closeBarred(p):
 	case e.Peer.Node == self.Node:
 		c.meetTwin(p)
-	case !known && c.mustScreen(e.Peer):
-		p.screened = true
 	default:
 		c.use(p)
 	}

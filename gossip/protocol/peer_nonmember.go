@@ -2,27 +2,11 @@ package protocol
 
 import "slices"
 
-// keepsApart is the first minor version whose nodes refuse the list of another cluster.
-const keepsApart = 12
-
 // closeNonMember closes a stream to a node of another cluster. It sends no
-// reason, since a node of 0.8 would log that at each of its tries.
+// reason, since that node would log that at each of its tries.
 func (c *Core) closeNonMember(p *peer, why Reason) {
 	c.do(Close{Conn: p.conn, Reason: why})
 	c.disconnect(p.conn)
-}
-
-// mustScreen reports whether an unknown node is to be shown nothing before its first
-// state. A node of 0.8 takes any list, and would then have members in common with this one.
-func (c *Core) mustScreen(h Hello) bool {
-	return h.Minor < min(c.config.Self.Minor, keepsApart) && c.currentFormation().stage != unattached
-}
-
-// screen judges a node that was shown nothing, by its first state.
-func (c *Core) screen(p *peer, s State) {
-	if p.screened = false; c.admitList(p, s) {
-		c.use(p)
-	}
 }
 
 // admitList reports whether this node may take over the members of a state, and closes

@@ -9,27 +9,21 @@ import (
 func TestOnlyAnOrderUnitesAnEstablishedClusterWithAnother(t *testing.T) {
 	own := protocol.Member{ID: 70, Entry: 1, In: true, Name: "other", Address: "other:7402"}
 	common := protocol.Member{ID: 2, Entry: 1, In: true, Name: "edge-1", Address: "edge-1:7402"}
-	const older = protocol.LeastMinor
 	for name, row := range map[string]struct {
 		connected     protocol.Connected
-		minor         uint16
 		members       []protocol.Member
 		shown, unites bool
 	}{
-		"dialed as a member":           {protocol.Connected{Dialed: true, Redialed: true}, protocol.Minor, []protocol.Member{own}, false, false},
-		"dialed to join":               {protocol.Connected{Dialed: true}, protocol.Minor, []protocol.Member{own}, true, false},
-		"it dials":                     {protocol.Connected{}, protocol.Minor, []protocol.Member{own}, true, false},
-		"dialed by an order":           {protocol.Connected{Dialed: true, Ordered: true}, protocol.Minor, []protocol.Member{own}, true, true},
-		"it has had an order":          {protocol.Connected{}, protocol.Minor, []protocol.Member{common, own}, true, true},
-		"an older one dials":           {protocol.Connected{}, older, []protocol.Member{own}, false, false},
-		"an older one is dialed":       {protocol.Connected{Dialed: true}, older, []protocol.Member{own}, false, false},
-		"an older one, by an order":    {protocol.Connected{Dialed: true, Ordered: true}, older, []protocol.Member{own}, true, true},
-		"an older one that is new":     {protocol.Connected{}, older, nil, true, false},
-		"an older one of this cluster": {protocol.Connected{}, older, []protocol.Member{common, own}, true, true},
+		"dialed as a member":  {protocol.Connected{Dialed: true, Redialed: true}, []protocol.Member{own}, false, false},
+		"dialed to join":      {protocol.Connected{Dialed: true}, []protocol.Member{own}, true, false},
+		"it dials":            {protocol.Connected{}, []protocol.Member{own}, true, false},
+		"dialed by an order":  {protocol.Connected{Dialed: true, Ordered: true}, []protocol.Member{own}, true, true},
+		"it has had an order": {protocol.Connected{}, []protocol.Member{common, own}, true, true},
+		"it is new":           {protocol.Connected{}, nil, true, false},
 	} {
 		c := newCrowd(2)
 		e := row.connected
-		e.Conn, e.Peer = 9, protocol.Hello{Major: protocol.Major, Minor: row.minor, Node: own.ID, Epoch: 1}
+		e.Conn, e.Peer = 9, protocol.Hello{Major: protocol.Major, Minor: protocol.Minor, Node: own.ID, Epoch: 1}
 		shown := c.step(e)
 		shown += c.step(protocol.Received{Conn: 9, Frame: protocol.State{Full: true, Entered: true, Members: row.members}})
 		if united := len(c.core.Members()) > 3; united != row.unites || (shown > 0) != row.shown {

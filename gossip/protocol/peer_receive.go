@@ -8,9 +8,6 @@ func (c *Core) receive(p *peer, f Frame) {
 		c.receiveRefused(p, r.Reason)
 		return
 	}
-	if s, ok := f.(State); ok && p.screened {
-		c.screen(p, s)
-	}
 	if !p.accepted {
 		return // a rival has to wait until it replaces the stream in use
 	}

@@ -52,7 +52,7 @@ const (
 const (
 	bitFull = 1 << iota
 	bitEntered
-	bitNewest // always set, since release 0.8 reads the newest of each mark only then
+	_ // releases up to 0.9 set this bit
 	bitUnsynced
 	bitLeaving
 	bitFrozen
@@ -189,7 +189,7 @@ func ParseFrame(data []byte) (Frame, error) {
 }
 
 func appendState(dst []byte, s State) []byte {
-	dst = append(dst, bit(bitFull, s.Full)|bit(bitEntered, s.Entered)|bitNewest|bit(bitUnsynced, s.Unsynced)|
+	dst = append(dst, bit(bitFull, s.Full)|bit(bitEntered, s.Entered)|bit(bitUnsynced, s.Unsynced)|
 		bit(bitLeaving, s.Leaving)|bit(bitFrozen, s.Frozen)|bit(bitTerms, s.Terms != Terms{})|bit(bitCheckpoints, s.Checkpoints))
 	dst = binary.AppendUvarint(dst, s.Heartbeat)
 	dst = binary.AppendUvarint(dst, s.Echo)

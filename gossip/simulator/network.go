@@ -97,12 +97,9 @@ func (s *sim) send(a *stream, f protocol.Frame) {
 	s.transmit(a, arrive)
 }
 
-// written returns a frame as the node's program would write it. Release 0.8 does
-// not say that it is seeking: the result is nil.
+// written returns a frame as the node's program would write it, or nil if a deliberate
+// fault leaves the frame out.
 func (n *node) written(f protocol.Frame) protocol.Frame {
-	if _, seeking := f.(protocol.Seeking); seeking && n.older {
-		return nil
-	}
 	if _, fence := f.(protocol.Fence); fence && n.s.Break == BreakFenceUntold {
 		return nil
 	}

@@ -20,7 +20,7 @@ type node struct {
 	slow    protocol.Time
 
 	stalled protocol.Time // until then, it does not learn what is on disk
-	older   bool          // it runs release 0.8
+	older   bool          // its program adds no newer parts to records
 	apart   bool          // it is not of the first cluster, whose clients are simulated
 
 	up, paused   bool
@@ -74,12 +74,8 @@ func (s *sim) addNode() *node {
 func (n *node) clock() protocol.Time { return n.offset + protocol.Time(float64(n.s.now)*n.rate) }
 
 func (n *node) hello() protocol.Hello {
-	h := protocol.Hello{Major: protocol.Major, Minor: protocol.Minor, Node: n.disk.id, Epoch: n.epoch, Name: n.name, Address: n.address,
+	return protocol.Hello{Major: protocol.Major, Minor: protocol.Minor, Node: n.disk.id, Epoch: n.epoch, Name: n.name, Address: n.address,
 		Gossip: n.address, Zone: "eu-1a", Version: "1.2.3"}
-	if n.older {
-		h.Minor = protocol.LeastMinor
-	}
-	return h
 }
 
 // boot starts a node's process.

@@ -55,9 +55,7 @@ func (n *node) begin() {
 	n.knownMembers = n.disk.members
 	config := protocol.Config{Self: n.hello(), Join: true, Alone: n.s.alone(), KeepRows: 1, Expect: n.expects(),
 		Marks: n.disk.marks(), Members: slices.Clone(n.disk.members), CheckpointAt: checkpointAt, KeepCheckpoints: keptCheckpoints, Checkpoints: n.disk.checkpoints()}
-	if !n.older {
-		config.Cluster = protocol.NodeID(protocol.Mix(n.epoch))
-	}
+	config.Cluster = protocol.NodeID(protocol.Mix(n.epoch))
 	core, instead, lost := n.core.Successor(n.clock(), config)
 	n.core = core
 	n.s.trace("%s up, id %s, epoch %x", n.name, n.disk.id, n.epoch)

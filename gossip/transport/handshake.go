@@ -279,7 +279,7 @@ func (s *session) verify(role string) error {
 	if len(s.common) > 0 {
 		return nil
 	}
-	switch { // without numbers: a node of release 0.8 proves each key in two spellings
+	switch {
 	case len(s.keys) == 0:
 		return fmt.Errorf("%w: this node has none", ErrKeys)
 	case len(proofs) == 0:

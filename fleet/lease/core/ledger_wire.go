@@ -70,7 +70,7 @@ func (d *decoder) lines() (list []Line) {
 	return list
 }
 
-// A welcome begins with a byte that means nothing, because release 0.8 skips one there.
+// A welcome begins with a byte that means nothing, because release 0.9 skips one there.
 func appendWelcome(dst []byte, w Welcome) []byte {
 	dst = appendBool(appendList(append(dst, 0), w.Ahead), w.Adopt != nil)
 	if w.Adopt != nil {

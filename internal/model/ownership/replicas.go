@@ -35,7 +35,7 @@ func (g *Group) Ranking(name string, most int) []Worker {
 }
 
 // ranksByDisks reports whether sizes and zones count in a group. A member without a disk has no size,
-// and all must choose alike, also those of 0.8.
+// and all must choose alike.
 func (g *Group) ranksByDisks() bool {
 	return g.Own.Replicated && !slices.ContainsFunc(g.All, func(w Worker) bool { return w.Said.Size == 0 })
 }
