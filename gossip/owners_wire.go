@@ -78,7 +78,8 @@ func appendPair(dst []byte, a, b string) []byte { return wire.AppendText(wire.Ap
 func readText(r *wire.Reader) string { return r.Text(r.Left()) }
 
 func appendAnnouncement(dst []byte, a *ownership.Announcement) []byte {
-	dst = append(dst, kindAnnouncement, packBits(a.Draining, a.NewShapes, a.Starting, a.Crowded, a.Returns, a.Full, a.HashedURLs))
+	const hashesURLs = true // without this bit, a member of 0.9 would put the URLs of writes on the disks in plain text
+	dst = append(dst, kindAnnouncement, packBits(a.Draining, false, a.Starting, a.Crowded, a.Returns, a.Full, hashesURLs))
 	dst = appendList(appendList(dst, a.Registries, appendCapability), a.Feeds, appendCapability)
 	dst = appendList(dst, a.Plugins, func(dst []byte, p ownership.Plugin) []byte { return appendPair(dst, p.Name, p.Fingerprint) })
 	dst = appendList(appendList(dst, a.Certificates, wire.AppendText), a.Serves, wire.AppendText)
@@ -118,21 +119,15 @@ func parseOwnershipFrame(data []byte) (frame any, err error) {
 	switch kind {
 	case kindAnnouncement:
 		a := &ownership.Announcement{}
-		unpackBits(r.Byte(), &a.Draining, &a.NewShapes, &a.Starting, &a.Crowded, &a.Returns, &a.Full, &a.HashedURLs)
+		var unused bool // releases up to 0.9 set this bit
+		unpackBits(r.Byte(), &a.Draining, &unused, &a.Starting, &a.Crowded, &a.Returns, &a.Full)
 		a.Registries, a.Feeds = readList(&r, "registries", leastCapability, readCapability), readList(&r, "feeds", leastCapability, readCapability)
 		a.Plugins = readList(&r, "plugins", leastPlugin, func(r *wire.Reader) ownership.Plugin {
 			return ownership.Plugin{Name: readText(r), Fingerprint: readText(r)}
 		})
-		if r.Left() > 0 {
-			a.Certificates = readList(&r, "certificates", 1, readText)
-		}
-		if r.Left() > 0 {
-			a.Serves = readList(&r, "mirrors", 1, readText)
-			a.Disk, a.Rebalanced = r.Uvarint(), r.Uvarint()
-		}
-		if r.Left() > 0 {
-			a.Size = r.Uvarint()
-		}
+		a.Certificates = readList(&r, "certificates", 1, readText)
+		a.Serves = readList(&r, "mirrors", 1, readText)
+		a.Disk, a.Rebalanced, a.Size = r.Uvarint(), r.Uvarint(), r.Uvarint()
 		frame = a
 	case kindRequest:
 		frame = ownership.Request{Registry: readText(&r), Fingerprint: readText(&r), Names: readList(&r, "names", 1, readText)}

@@ -33,11 +33,17 @@ func TestFramesAboutOwnershipAreReadAsWritten(t *testing.T) {
 			t.Errorf("%+v, %v; want %+v", got, err, want)
 		}
 		for n := range data {
-			got, err := parseOwnershipFrame(data[:n])
-			if _, released := got.(*ownership.Announcement); err == nil && !(released && (n == len(data)-5 || n == len(data)-4 || n == len(data)-1)) { // it ends before the certificates, the mirrors or the size
+			if got, err := parseOwnershipFrame(data[:n]); err == nil {
 				t.Errorf("%d of %d bytes are read as %+v", n, len(data), got)
 			}
 		}
+	}
+}
+
+func TestEachAnnouncementLetsAMemberOfRelease09HashURLs(t *testing.T) {
+	const hashesURLs = 1 << 6
+	if data := appendAnnouncement(nil, &ownership.Announcement{}); data[1] != hashesURLs {
+		t.Errorf("the bits are %08b", data[1])
 	}
 }
 

@@ -28,7 +28,7 @@ type inheritedConfig struct {
 	Keys       []consul.KeyStore     `json:",omitempty"`
 	Nacoses    []nacos.Place         `json:",omitempty"` // the registries of type nacos
 	Mirrors    []inheritedMirror     `json:",omitempty"`
-	HashedURLs bool                  `json:",omitempty"` // see [Node.mayHashURLs]
+	HashedURLs bool                  `json:",omitempty"` // always set, because a leaf of 0.9 would otherwise store the URLs of writes in plain text
 }
 
 // awaitsCluster reports whether h is that of a new member, which refuses its mirrors.
@@ -66,7 +66,7 @@ func (n *Node) exportConfig(rights *link.Rights) []byte {
 	if whole == nil || whole.awaitsCluster() || n.mayLackHandler(whole.Mirrors) {
 		return nil
 	}
-	h := inheritedConfig{Policy: whole.Policy, Registries: n.cache.Bequeath(rights.Reads), HashedURLs: n.mayHashURLs()}
+	h := inheritedConfig{Policy: whole.Policy, Registries: n.cache.Bequeath(rights.Reads), HashedURLs: true}
 	known := map[string]*cache.Inherited{}
 	for i := range h.Registries {
 		known[h.Registries[i].Name] = &h.Registries[i]

@@ -174,7 +174,6 @@ func TestSecretsInURLsReachNoDisk(t *testing.T) {
 	t.Parallel()
 	origin := newChangingOrigin(t)
 	f := openMirroredFleet(t, fmt.Sprintf("address: %q", origin.URL))
-	testkit.Until(t, "nodes that know each other", func() bool { return f.first.mayHashURLs() && f.second.mayHashURLs() && f.leaf.mayHashURLs() })
 	const secret, hook = "qzxjvkwp", "hgfdmnbc"
 	own, others := "/a?api_key="+secret+"&city=oslo", []string{"/a?api_key=another&city=oslo", "/a?api_key=" + secret + "&city=rome", "/b?id=1"}
 	expect := func(ofOwn, ofOthers string) {
@@ -208,6 +207,25 @@ func TestSecretsInURLsReachNoDisk(t *testing.T) {
 	}
 	for _, n := range f.all() {
 		n.lacks(t, secret)
+		n.lacks(t, hook)
+	}
+}
+
+func TestTheURLOfAWriteReachesNoDiskWhileAMemberIsAway(t *testing.T) {
+	t.Parallel()
+	const hook = "hgfdmnbc"
+	keys := fmt.Sprintf("address: %q", newChangingOrigin(t).URL)
+	f := openMirroredFleet(t, keys)
+	away := openFleetNode(t, "away", f.member(testkit.Address(t), keys))
+	testkit.Until(t, "three members", func() bool { return away.synced() && len(f.second.gossip.Others()) == 2 })
+	away.Close()
+	f.second.Close()
+	f.second = f.second.opened(t, f.member(testkit.Address(t), keys))
+	testkit.Until(t, "a synced member", f.second.synced)
+
+	f.second.willAnswer(t, "200 v0", "GET /a")
+	f.second.mustAnswer(t, "200 v1", "POST /hooks/"+hook)
+	for _, n := range f.all() {
 		n.lacks(t, hook)
 	}
 }

@@ -22,7 +22,6 @@ import (
 	"github.com/edgecache/edgecache/http/consul"
 	"github.com/edgecache/edgecache/http/nacos"
 	"github.com/edgecache/edgecache/http/oidc"
-	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/internal/model/traffic"
 	"github.com/edgecache/edgecache/internal/model/unmatched"
 	"github.com/edgecache/edgecache/mirror/server"
@@ -129,8 +128,7 @@ type Node struct {
 
 	reloading    sync.Mutex // held during a reload, so that there is one at a time; protects the fields below
 	config       *config.Config
-	sources      sources // the cache closes those of registries, and mirrors those of a leaf
-	hashedURLs   hashedURLs
+	sources      sources       // the cache closes those of registries, and mirrors those of a leaf
 	planned      *handlerPlan  // of the last change
 	peerHandlers []handlerFact // see [lackedFacts]
 	vouched      []string      // see [afterVouching]
@@ -289,7 +287,7 @@ func (n *Node) Open() error {
 	if n.copiesUp != nil {
 		n.copiesUp.Open(n.cache)
 	}
-	n.cache.HashURLsWhile(n.mayHashURLs)
+	n.cache.HashURLsWhile(func() bool { return true })
 	if err := n.cache.Open(); err != nil {
 		return err
 	}
@@ -298,9 +296,7 @@ func (n *Node) Open() error {
 		return err
 	}
 	n.openRollouts()
-	n.followHashedURLs()
 	if n.gossip != nil {
-		n.announce(func(a *ownership.Announcement) { a.NewShapes = true })
 		if err := n.gossip.Open(n.cache); err != nil {
 			return err
 		}

@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/edgecache/edgecache/fleet/lease/core"
 	"github.com/edgecache/edgecache/fleet/link"
 	"github.com/edgecache/edgecache/gossip/protocol"
-	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -24,8 +22,7 @@ type Parent struct {
 	stop  context.CancelFunc
 	wg    sync.WaitGroup
 
-	ledgerSaved uint64       // see [core.Log.LedgerChanges]
-	older       atomic.Int32 // counts the children for which [child.isOlder] holds
+	ledgerSaved uint64 // see [core.Log.LedgerChanges]
 
 	mu         sync.Mutex // protects the fields below, and those of the Member or Leaf that has this Parent
 	core       *core.Parent
@@ -107,9 +104,6 @@ func (p *Parent) Connected(conn *link.Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := &child{Conn: conn, parent: p}
-	if c.isOlder() {
-		p.older.Add(1)
-	}
 	c.state, p.children[conn] = p.core.Connect(c, conn.Rights().Reads.String()), c
 }
 
@@ -118,9 +112,6 @@ func (p *Parent) Ended(conn *link.Conn, _ error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := p.children[conn]
-	if c.isOlder() {
-		p.older.Add(-1)
-	}
 	p.core.Disconnect(c.state)
 	c.state = nil
 	delete(p.children, conn)
@@ -164,13 +155,8 @@ func (p *Parent) Stamp(conn *link.Conn) uint64 {
 	return p.core.Stamp(p.now(), c.state)
 }
 
-// HasOlderLeaves reports whether a leaf is connected that does not understand the digests of URLs.
-func (p *Parent) HasOlderLeaves() bool { return p.older.Load() > 0 }
-
-func (c *child) isOlder() bool { return c.Peer().Minor < link.MinorOfHashedURLs }
-
 func (c *child) Send(f core.Frame) {
-	if c.Rights().Reads != nil || c.isOlder() {
+	if c.Rights().Reads != nil {
 		f = c.visible(f)
 	}
 	c.Conn.Send(c.packed(core.AppendFrame(nil, f)))
@@ -192,12 +178,6 @@ func (c *child) packed(frame []byte) []byte {
 // visible returns a frame without the names, tags and prefixes that the leaf may not see.
 func (c *child) visible(f core.Frame) core.Frame {
 	show := func(s registry.Selector) (registry.Selector, bool) {
-		if c.isOlder() && mirror.MayBeHashedURL(s.Prefix) { // it was away when the others began to send those
-			if s == mirror.WriteMark(s.Key.Registry) {
-				return s, false
-			}
-			s = registry.Selector{Key: s.Key, All: s.Key.Registry == ""}
-		}
 		return c.parent.cache.Visible(s, c.Rights().Reads)
 	}
 	switch f := f.(type) {

@@ -17,10 +17,7 @@ import (
 const Protocol = "edgecache-leaf/1"
 
 // Minor is the version of [Protocol] that this node speaks. Both ends say theirs in the greeting.
-const Minor = MinorOfHashedURLs
-
-// MinorOfHashedURLs is the first version whose leaf understands an invalidation with the digests of a URL.
-const MinorOfHashedURLs = 7
+const Minor = 7
 
 // oldestMinor is the version of release 0.9. Each end refuses a peer below it.
 const oldestMinor = 7

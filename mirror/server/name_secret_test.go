@@ -8,21 +8,20 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
+// Releases up to 0.8 have stored such entries.
 func TestAnEntryUnderThePlainNameOfASecretStillServes(t *testing.T) {
-	n, say := startSaying(t, func(c *config) { c.mirror.PlainSecrets = true })
+	n, say := startSaying(t)
 	say(utterance{200, "Cache-Control: max-age=0", "old"})
-	n.expect(200, "GET /a?api_key=one")
-	n.expect(200, "GET /gone?api_key=one")
-	o := *n.setup.Options
-	o.PlainSecrets, n.setup.Options = false, &o
-	n.Move(n.setup)
+	for _, name := range []string{"a?api_key=one#", "gone?api_key=one#"} {
+		ctx, _ := n.Naming().NewTicket(t.Context(), name, nil)
+		must(n.cache.Lookup(ctx, &registry.Query{Registry: "api", Kind: registry.KindResponse, Name: name, Timeout: testkit.Patience}))
+	}
 
 	say(unavailable)
 	if r := n.expect(200, "GET /a?api_key=one"); r.body != "old" {
 		t.Errorf("got %s", r)
 	}
 	n.expect(503, "GET /a?api_key=two")
-	n.cache.HashURLsWhile(func() bool { return true })
 	if err := n.cache.Invalidate(t.Context(), &registry.Invalidation{Mode: registry.ModeHard,
 		Selectors: []registry.Selector{{Key: registry.Key{Registry: "api"}, Prefix: "gone?api_key=one#"}}}); err != nil {
 		t.Fatal(err)

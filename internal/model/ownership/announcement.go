@@ -13,7 +13,6 @@ type Announcement struct {
 	Plugins    []Plugin // plugins, filters and whatever else should be the same on all nodes
 	Draining   bool     // the node is about to stop, so others should take its work
 	Starting   bool     // its readiness probe has kept clients away since its start
-	NewShapes  bool     // always set, because a member of 0.8 would otherwise change its fingerprints
 
 	Certificates []string // those that end soon, for operators
 	Serves       []string // the mirrors for which it knows its cluster to need no handler but those in Plugins
@@ -30,8 +29,6 @@ type Announcement struct {
 	Full bool
 	// Returns says that the node stops, and may soon be back with its disk.
 	Returns bool
-	// HashedURLs says that the node, and the leaves that are connected to it, understand invalidations with the digests of URLs.
-	HashedURLs bool
 }
 
 // A Capability says what a member can do for one of its registries or feeds.
@@ -61,11 +58,11 @@ type Plugin struct{ Name, Fingerprint string }
 
 // Equal reports whether two announcements say the same.
 func (a *Announcement) Equal(b *Announcement) bool {
-	sameState := a.Draining == b.Draining && a.Starting == b.Starting && a.NewShapes == b.NewShapes && slices.Equal(a.Certificates, b.Certificates)
+	sameState := a.Draining == b.Draining && a.Starting == b.Starting && slices.Equal(a.Certificates, b.Certificates)
 	sameParts := slices.Equal(a.Registries, b.Registries) && slices.Equal(a.Feeds, b.Feeds) && slices.Equal(a.Plugins, b.Plugins)
 	sameMirrors := slices.Equal(a.Serves, b.Serves) && a.Disk == b.Disk && a.Rebalanced == b.Rebalanced
 	sameDisk := a.Size == b.Size && a.Crowded == b.Crowded && a.Full == b.Full && a.Returns == b.Returns
-	return sameState && a.HashedURLs == b.HashedURLs && sameParts && sameMirrors && sameDisk
+	return sameState && sameParts && sameMirrors && sameDisk
 }
 
 // A Member is a node that is heard, with what it has announced.
