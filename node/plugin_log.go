@@ -55,7 +55,7 @@ func (n *Node) memberPluginLog(ctx context.Context, name, member string, after u
 	var log *registry.PluginLog
 	switch text, ours := bytes.CutPrefix(answer, []byte{callkind.PluginLog}); {
 	case !ours || json.Unmarshal(text, &log) != nil:
-		return registry.PluginLog{}, errors.New("its release passes on no log; ask that member itself")
+		return registry.PluginLog{}, errors.New("its answer cannot be read; ask that member itself")
 	case log == nil:
 		return registry.PluginLog{}, errors.New("it runs no such plugin")
 	}

@@ -34,7 +34,7 @@ func configuredTokens(cfg *config.Config) (list []tokens.Token) {
 	sorted := func(texts []string) []string { return slices.Compact(slices.Sorted(slices.Values(texts))) }
 	add := func(section string, t httpd.Token) {
 		forLeaves := section == tokens.HTTP && cfg.Leaves.Admits(t.Name)
-		// Members compare Rights, and one of release 0.8 writes true for each token if leaves.tokens is empty.
+		// Members compare Rights, and one of release 0.9 writes true for each token if leaves.tokens is empty.
 		listed := forLeaves || section == tokens.HTTP && len(cfg.Leaves.Tokens) == 0
 		list = append(list, tokens.Token{
 			Section: section, Name: t.Name, SHA256: strings.ToLower(t.SHA256), ForLeaves: forLeaves,

@@ -79,7 +79,7 @@ type RolloutNode struct {
 // The states of a member in a rollout.
 const (
 	NodeAway      = "away"      // it catches up when it returns
-	NodeUnmanaged = "unmanaged" // its file has no such plugin with managed: true, or its release cannot take part in a reload
+	NodeUnmanaged = "unmanaged" // its file has no such plugin with managed: true
 	NodeWaiting   = "waiting"
 	NodeRefused   = "refused"
 	NodeStaged    = "staged"

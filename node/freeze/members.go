@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
@@ -40,7 +39,7 @@ type request struct {
 	Scope       registry.FreezeScope `json:"scope,omitzero"` // of stepHistory
 	At          time.Time            `json:"at,omitzero"`
 	Fingerprint string               `json:"fingerprint,omitempty"`
-	Deletions   bool                 `json:"deletions,omitempty"` // release 0.8 refuses an answer that has any
+	Deletions   bool                 `json:"deletions,omitempty"` // always set, because a member of 0.9 would otherwise leave them out
 }
 
 const (
@@ -292,9 +291,6 @@ func (m *members) offer(r request) (a answer, err error) {
 		return a, errors.New("its registry has other settings")
 	}
 	entries, since, err := m.own(r.Scope, r.At)
-	if !r.Deletions {
-		entries = slices.DeleteFunc(entries, isDeletion)
-	}
 	return answer{Since: since, data: pack(entries)}, err
 }
 

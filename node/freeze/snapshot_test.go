@@ -1,7 +1,6 @@
 package freeze_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +13,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/edgecache/edgecache/cache"
-	"github.com/edgecache/edgecache/gossip/callkind"
 	"github.com/edgecache/edgecache/node/freeze"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -41,14 +39,6 @@ func TestAMemberThatHasMissedADeletionDoesNotBringTheServiceBack(t *testing.T) {
 		}
 		if f := away.freeze(registry.FreezeRequest{At: time.Now().Add(-7 * time.Minute), DryRun: true}).Freeze; f.Services != 2 {
 			t.Errorf("the snapshot from before the deletion has %d services", f.Services)
-		}
-
-		ask := func(more string) []byte {
-			call := fmt.Sprintf(`{"step":"history","scope":{"registry":"r"},"fingerprint":%q%s}`, witness.cache.Fingerprint("r"), more)
-			return witness.Answer(t.Context(), 1, append([]byte{callkind.Freezes}, call...))
-		}
-		if ofLastRelease := ask(""); bytes.Contains(ofLastRelease, []byte("error")) || len(ofLastRelease) >= len(ask(`,"deletions":true`)) {
-			t.Errorf("a member that does not ask for deletions gets %q", ofLastRelease)
 		}
 	})
 }

@@ -64,7 +64,7 @@ func (s state) prune(now time.Time) {
 	})
 }
 
-// automaticBy begins the author of each freeze that a member makes by itself. No other field outlasts a way through release 0.8.
+// automaticBy begins the author of each freeze that a member makes by itself. Disks and nodes of 0.9 know such a freeze by nothing else.
 const automaticBy = "history.freeze_on_collapse of "
 
 func isAutomatic(by string) bool { return strings.HasPrefix(by, automaticBy) }
@@ -82,15 +82,6 @@ func (s state) addCommand(id uint64, r *registry.FreezeRequest, f *registry.Free
 		s.freezes[id] = *f
 	case !isAutomatic(r.By):
 		e.Thawed = id
-	default:
-		// Release 0.8 ignores the end below. So an ordinary one covers the oldest freezes, as far as they are automatic.
-		for _, id := range slices.Sorted(maps.Keys(s.freezes)) {
-			if f := s.freezes[id]; f.Registry == r.Registry && isAutomatic(f.By) {
-				s.addEnd(of, end{Command: id + 1, Keep: e.Keep})
-			} else if f.Registry == r.Registry {
-				break
-			}
-		}
 	}
 	if isAutomatic(r.By) {
 		of = automaticOf(r.Registry)

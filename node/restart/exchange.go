@@ -1,6 +1,7 @@
 package restart
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"slices"
@@ -17,9 +18,7 @@ import (
 type Members interface {
 	Synced() bool
 	Peers() []ownership.Peer
-	Ownership() *ownership.Table
 	Call(ctx context.Context, member uint64, request []byte) ([]byte, error)
-	CopiesOf(ctx context.Context, member uint64, a registry.Ask) (list []registry.PeerCopy, answered bool)
 }
 
 const (
@@ -105,13 +104,9 @@ func (k *Keeper) ask(ctx context.Context, q question, limit time.Duration) (repl
 	for i, peer := range peers {
 		calls.Go(func() {
 			text, err := k.Members.Call(ctx, peer.ID, encode(q))
+			text, isOurs := bytes.CutPrefix(text, []byte{callkind.Restart})
 			r := reply{from: peer}
-			switch {
-			case err != nil || len(text) == 0:
-			case text[0] != callkind.Restart:
-				r.Answers = k.copiesAt(ctx, peer, q)
-				r.Witness, got[i] = true, &r
-			case json.Unmarshal(text[1:], &r) == nil:
+			if err == nil && isOurs && json.Unmarshal(text, &r) == nil {
 				got[i] = &r
 			}
 		})
@@ -128,33 +123,6 @@ func (k *Keeper) ask(ctx context.Context, q question, limit time.Duration) (repl
 		}
 	}
 	return replies, silent, away
-}
-
-// copiesAt returns the answers of a member of 0.8, which knows no questions but gives copies of its records.
-func (k *Keeper) copiesAt(ctx context.Context, peer ownership.Peer, q question) []loss.Answer {
-	members := k.Members.Ownership().Members()
-	at := slices.IndexFunc(members, func(m ownership.Member) bool { return m.ID == peer.ID && !m.Said.Draining && !m.Said.Starting })
-	if at < 0 || !q.isAdapter() {
-		return nil
-	}
-	registries := members[at].Said.Registries
-	if at = slices.IndexFunc(registries, func(c ownership.Capability) bool { return c.Name == q.Name && c.Reaches }); at < 0 {
-		return nil
-	}
-	answers := make([]loss.Answer, len(q.Keys))
-	for i, key := range q.Keys {
-		answers[i] = loss.Answer{Key: key, Stale: true}
-	}
-	each(answers, func(i int, key registry.Key) {
-		for _, isAny := range []bool{true, false} { // the second question makes it ask the registry
-			copies, _ := k.Members.CopiesOf(ctx, peer.ID, registry.Ask{Key: key, Source: registries[at].Fingerprint, Younger: -1, Any: isAny})
-			if len(copies) > 0 && (copies[0].Fresh || copies[0].Age <= lately) {
-				answers[i] = loss.Answer{Key: key}.With(copies[0].Record)
-				return
-			}
-		}
-	})
-	return answers
 }
 
 // A hearing sums up what the members have said about a trial.

@@ -29,8 +29,7 @@ var errOtherCall = errors.New("the message is not about tokens")
 type message struct {
 	Record record           `json:"record,omitempty"`
 	Prints map[string]print `json:"prints,omitempty"`
-	// Volatile has the successors that no leaf needs. Members of 0.8 send them apart from
-	// Record, so the field stays.
+	// Volatile is only read. Members of 0.9 send in it the successors that no leaf needs.
 	Volatile record `json:"volatile,omitempty"`
 
 	About   string               `json:"about,omitempty"` // in a call: the name of a token whose leaves the caller wants
@@ -48,10 +47,8 @@ type heard struct {
 	calling bool
 }
 
-func (k *Keeper) message(s *state) *message {
-	m := &message{Prints: s.prints}
-	m.Record, m.Volatile = k.withhold(s.record, s.configured, func(t Token) bool { return t.ForLeaves })
-	return m
+func (s *state) message() *message {
+	return &message{Record: s.record, Prints: s.prints}
 }
 
 func (m *message) encode() []byte {
@@ -66,7 +63,7 @@ func (k *Keeper) Answer(from uint64, request []byte) []byte {
 		return nil
 	}
 	s := k.now.Load()
-	answer, differs := k.message(s), s.hasAnother(call.Prints, call.About)
+	answer, differs := s.message(), s.hasAnother(call.Prints, call.About)
 	if err != nil {
 		answer.Error = err.Error()
 	} else if differs {
@@ -128,7 +125,7 @@ func (k *Keeper) addLeaves(m *message, token string, differs bool) {
 func (k *Keeper) exchange(ctx context.Context, with ownership.Peer, about string) (message, error) {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
-	call := k.message(k.now.Load())
+	call := k.now.Load().message()
 	call.About = about
 	text, err := k.options.Members.Call(ctx, with.ID, call.encode())
 	if err != nil {

@@ -205,7 +205,7 @@ func (k *Keeper) learn(more record) error {
 }
 
 func (k *Keeper) save(r record, configured []Token) error {
-	r, _ = k.withhold(r, configured, func(t Token) bool { return t.SaveSuccessor })
+	r = k.withhold(r, configured)
 	if maps.Equal(r, k.saved) {
 		return nil
 	}
@@ -217,19 +217,17 @@ func (k *Keeper) save(r record, configured []Token) error {
 	return nil
 }
 
-// withhold returns a record in which only the tokens that keep selects have the secret of their
-// successor. It also returns the whole entries of the other successors.
-func (k *Keeper) withhold(r record, configured []Token, keep func(Token) bool) (rest, withheld record) {
-	rest, withheld = maps.Clone(r), record{}
+// withhold returns a record in which only the tokens with [Token.SaveSuccessor] have the secret of their successor.
+func (k *Keeper) withhold(r record, configured []Token) record {
+	rest := maps.Clone(r)
 	for of, e := range r {
-		kept := func(t Token) bool { return keep(t) && r[k.idOf(t.SHA256)].Family == e.Family }
+		kept := func(t Token) bool { return t.SaveSuccessor && r[k.idOf(t.SHA256)].Family == e.Family }
 		if e.Secret != "" && !slices.ContainsFunc(configured, kept) {
-			withheld[of] = e
 			e.Secret = ""
 			rest[of] = e
 		}
 	}
-	return rest, withheld
+	return rest
 }
 
 func (k *Keeper) idOf(hash string) id {

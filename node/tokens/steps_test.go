@@ -119,9 +119,6 @@ func TestOnlyASuccessorForLeavesReachesDisks(t *testing.T) {
 			if m.stores(admin) || !m.stores(leaf) {
 				t.Errorf("%s stores the successor for admins: %t, for leaves: %t", m.name, m.stores(admin), m.stores(leaf))
 			}
-			if sent := fmt.Sprint(m.message(m.now.Load()).Record); strings.Contains(sent, admin) || !strings.Contains(sent, leaf) {
-				t.Errorf("the record must have the successor for leaves, and no other: %s", sent)
-			}
 			c.stop(m.name)
 		}
 		c.start("a", c.at("a").file, usual)
@@ -154,6 +151,19 @@ func TestAStartAndAReloadEraseSuccessorsThatNoLeafNeeds(t *testing.T) {
 		}
 		if c.at("a").Configure(usual[1:]); a.stores(leaf) {
 			t.Error("the successor of a removed token stays")
+		}
+	})
+}
+
+func TestASuccessorThatAMemberOfRelease09SendsApartIsLearned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sender, receiver := newCluster(t, "a").at("a"), newCluster(t, "b").at("b")
+		next := sender.do(registry.TokenRotate, "admin").Token
+		s := sender.now.Load()
+		call := message{Record: sender.withhold(s.record, s.configured), Volatile: s.record}
+		receiver.Answer(1, call.encode())
+		if again := receiver.do(registry.TokenRotate, "admin").Token; again != next {
+			t.Errorf("the receiver repeats the step with %q, want %q", again, next)
 		}
 	})
 }

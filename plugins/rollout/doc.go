@@ -47,7 +47,7 @@
 // A reload of the cluster is a rollout of [registry.ConfigRollout], with the same steps. Its hold
 // excludes those of all plugins. Each member stages its own file, and each plugin that changes is
 // observed on its own. Nothing of it is written down, so a member that restarts takes its file.
-// A member of 0.8 answers that it does not manage such a plugin. See reload.go.
+// See reload.go.
 //
 // # Leaves
 //

@@ -1,7 +1,6 @@
 package rollout_test
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -42,7 +41,6 @@ type node struct {
 	doubts                 string // a module that its trial refuses
 	slow                   bool   // calls take time to reach it
 	strict                 bool   // it refuses lookups while it is not synced
-	scriptless             bool   // its release runs no scripts
 	adapter                bool
 	compiles               time.Duration // how long Run takes
 	stages                 time.Duration // how long Stage takes, also within Run
@@ -54,7 +52,6 @@ type node struct {
 	losses                 []registry.PluginLoss // nil: its release measures none
 	file, config           string                // words, like modules; "": the first configuration
 	observed               []rollout.Observed    // the plugins that its file changes
-	old                    bool                  // its release knows no reloads
 }
 
 func inCluster(t *testing.T, test func(c *cluster, a, b, d *node)) {
@@ -142,18 +139,12 @@ func (n *node) Call(ctx context.Context, member uint64, request []byte) ([]byte,
 	n.mu.Lock()
 	to := n.nodes[member-1]
 	m, cut := to.member, n.down || to.down || n.loses != nil && n.loses(to, string(request))
-	slow, scriptless, old := to.slow, to.scriptless, to.old
+	slow := to.slow
 	n.mu.Unlock()
 	if cut || slow && retry.Sleep(ctx, time.Millisecond) != nil {
 		return nil, errors.New("no connection")
 	}
 	answer := m.Serve(ctx, n.id, request)
-	if scriptless {
-		answer = bytes.Replace(answer, []byte(`"scripts":true`), []byte(`"scripts":false`), 1)
-	}
-	if old {
-		answer = bytes.Replace(answer, []byte(`"managed":true`), []byte(`"managed":false`), 1)
-	}
 	return answer, ctx.Err()
 }
 

@@ -204,14 +204,7 @@ func (m *Member) giveBack(r *request) {
 	}
 	h.release()
 	delete(m.holds, r.Plugin)
-	result := Result{r.Plugin, r.Result}
-	switch { // a coordinator of 0.8 names no result
-	case r.Wanted.Rollout == h.rollout:
-		result.State = registry.RolloutDone
-	case r.Result == "" && h.switched:
-		result.State = registry.RolloutUndone
-	}
-	if h.counts && slices.Contains(countedStates, result.State) {
-		m.results[result]++
+	if h.counts && slices.Contains(countedStates, r.Result) {
+		m.results[Result{r.Plugin, r.Result}]++
 	}
 }

@@ -54,7 +54,7 @@ type request struct {
 type answer struct {
 	Error    string                   `json:"error,omitempty"`
 	Managed  bool                     `json:"managed,omitempty"`
-	Scripts  bool                     `json:"scripts,omitempty"` // its release runs plugins in JavaScript
+	Scripts  bool                     `json:"scripts,omitempty"` // always set, because a coordinator of 0.9 would otherwise blame the release for a refused script
 	Running  string                   `json:"running,omitempty"`
 	Counts   registry.PluginCounts    `json:"counts,omitzero"`
 	Failure  string                   `json:"failure,omitempty"`

@@ -166,14 +166,14 @@ func TestAReloadExcludesOtherRolloutsUntilItIsUndone(t *testing.T) {
 }
 
 func TestAReloadNamesTheMembersThatItLeavesOut(t *testing.T) {
-	inCluster(t, func(c *cluster, a, b, d *node) {
+	inCluster(t, func(c *cluster, a, _, d *node) {
 		c.edit("new")
-		c.set(func() { b.old, d.down = true, true })
+		c.set(func() { d.down = true })
 		r := a.reload(ask{}, "done")
-		if r.Nodes[1].State != registry.NodeUnmanaged || r.Nodes[2].State != registry.NodeAway {
+		if r.Nodes[1].State != registry.NodeConfirmed || r.Nodes[2].State != registry.NodeAway {
 			t.Errorf("%+v", r)
 		}
-		c.configured("new first")
+		c.configured("new new")
 	})
 }
 

@@ -45,7 +45,6 @@ type part struct {
 	ownership.Peer
 	judging sync.Mutex // held while the member makes a recheck
 	holds   bool       // it may have granted the hold
-	scripts bool       // its release runs them
 	watches []*watch   // one for a deploy, and for a reload one for each plugin that changes; the run's mu protects the list
 	since   time.Time  // of its switch
 	report  registry.RolloutNode
@@ -162,7 +161,8 @@ func (r *run) begin() error {
 	each(r.parts, func(_ int, p *part) {
 		// Not r.ctx: the refusal of one member would make the others seem to be away.
 		a, err := r.call(r.member.ctx, p, briefLimit, request{Step: stepBegin, By: r.member.options.Node, DryRun: r.asked.DryRun})
-		if p.holds, p.scripts = err == nil, a.Scripts; isRefusal(err) {
+		p.holds = err == nil
+		if isRefusal(err) {
 			r.fail(p, err)
 		}
 		r.update(func() {
@@ -205,8 +205,6 @@ func (r *run) begin() error {
 	return nil
 }
 
-var errNoScripts = errors.New("its release of edgecache cannot run scripts: upgrade it, or stop it until then")
-
 // stage stages the version on all members. It waits for all, so that the report has every refusal.
 func (r *run) stage() error {
 	parts := r.in(registry.NodeWaiting)
@@ -217,9 +215,6 @@ func (r *run) stage() error {
 		a, err := r.await(r.ctx, p, stageLimit, request{Step: stepStage, Version: r.version, Try: try, Reload: r.reload})
 		if r.ctx.Err() != nil {
 			return
-		}
-		if isRefusal(err) && !p.scripts && r.member.store.isScript(r.version) {
-			err = errNoScripts // its own words are about a missing manifest
 		}
 		r.update(func() {
 			p.report.State, p.report.New, p.report.Trial = registry.NodeStaged, a.Staged.Version, cmp.Or(trial, a.Staged.Trial)

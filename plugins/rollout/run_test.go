@@ -202,18 +202,6 @@ func TestANodeThatCatchesUpSaysSo(t *testing.T) {
 	})
 }
 
-func TestTheRefusalOfAScriptNamesAReleaseWithoutScripts(t *testing.T) {
-	const script = "/* edgecache {name: p, kind: filter} */"
-	inCluster(t, func(c *cluster, a, _, d *node) {
-		c.set(func() { d.refuses = script })
-		a.roll(script, ask{}, "refused: d: not granted")
-		c.set(func() { d.scriptless = true })
-		a.roll(script, ask{}, "refused: d: its release of edgecache cannot run scripts")
-		c.set(func() { d.refuses = "module" })
-		a.roll("module", ask{}, "refused: d: not granted")
-	})
-}
-
 func TestARolloutWaitsForAMemberThatCompiles(t *testing.T) {
 	inCluster(t, func(c *cluster, a, b, _ *node) {
 		const takes = 7 * time.Minute // a reload's module, and then that of the rollout

@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/base/durable"
-	"github.com/edgecache/edgecache/plugins/script"
 )
 
 // A version is the hash of a module, its manifest and its signature.
@@ -166,12 +165,6 @@ func (s store) piece(v version, file int, offset int64) ([]byte, error) {
 	piece := make([]byte, pieceSize)
 	n, _ := f.ReadAt(piece, offset) // an error shows in the hash
 	return piece[:n], nil
-}
-
-// isScript reports whether the store has a version, and that is written in JavaScript.
-func (s store) isScript(v version) bool {
-	text, err := s.piece(v, 0, 0)
-	return err == nil && script.Is(text)
 }
 
 // open opens a file of a version. One that is not there is empty, which shows in the hash.

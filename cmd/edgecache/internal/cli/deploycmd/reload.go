@@ -130,8 +130,6 @@ func fileResult(n registry.RolloutNode) string {
 	switch {
 	case n.State == registry.NodeAway:
 		return "away: takes its file when it starts"
-	case n.State == registry.NodeUnmanaged:
-		return "its release cannot take part"
 	case n.Error != "", n.Trial != nil, n.New == "":
 		return trialResult(&n)
 	case n.Changes == "":
