@@ -62,7 +62,7 @@ func (o *Options) NameInto(buffer []byte, target string, h Fields) []byte {
 	}
 	name := o.AppendDigest(o.AppendName(buffer[:0], target, h), h)
 	fits := isValid(name)
-	if hasSecret := HasSecret(target); hasSecret && fits && !o.PlainSecrets || !hasSecret && !fits {
+	if hasSecret := HasSecret(target); hasSecret && fits || !hasSecret && !fits {
 		name = o.AppendDigest(o.AppendName(name[:0], Abbreviated(target), h), h)
 		fits = isValid(name)
 	}

@@ -118,8 +118,6 @@ type Options struct {
 	ParentAddress string `yaml:"-"`
 	// Former names requests as release 0.4 does. That is how the entries that it has stored are found.
 	Former bool `yaml:"-"`
-	// PlainSecrets is set on a leaf whose parent is of 0.8, which knows no [AppendConcealed].
-	PlainSecrets bool `yaml:"-"`
 	// Signer completes the names of requests with a credential. Only a mirror's port has one.
 	Signer *Signer `yaml:"-"`
 

@@ -52,7 +52,7 @@ type inheritedMirror struct {
 	Guarded           bool `json:",omitempty"`
 	Strict            bool `json:",omitempty"`
 	Vary, Forward     []string
-	Naming            int           `json:",omitempty"` // always 3, which a leaf of 0.8 needs; 0 on an old disk, see [mirror.Options.Former]
+	Naming            int           `json:",omitempty"` // always 3, which a leaf of 0.9 needs; 0 on an old disk, see [mirror.Options.Former]
 	Replaced          []string      `json:",omitempty"`
 	IdentityHeaders   []string      `json:",omitempty"`
 	Hosts             []string      `json:",omitempty"`
@@ -78,7 +78,7 @@ type inheritedMirror struct {
 	Authenticates     bool            `json:"Lends,omitempty"` // only of a web site, or with Contents
 	IgnoreCookies     []string        `json:",omitempty"`
 	SessionCookies    []string        `json:",omitempty"`
-	HidesSecrets      bool            `json:",omitempty"` // see [mirror.Options.PlainSecrets]
+	HidesSecrets      bool            `json:",omitempty"` // always set, because a leaf of 0.9 would otherwise keep secrets in its names
 	MaxBody           int64           `json:",omitempty"`
 
 	unheard bool // this member is new, so Handlers may lack those of its cluster
@@ -94,7 +94,7 @@ func (in *inheritedMirror) applyTo(o mirror.Options) *mirror.Options {
 	o.ParentAddress, o.ServerNames = in.Address, slices.Concat(o.ServerNames, in.ServerNames)
 	o.PreserveHost, o.StorePrivate, o.IgnorePrivate, o.ContainerRegistry = in.PreserveHost, in.StorePrivate, in.IgnorePrivate, in.ContainerRegistry
 	o.Website, o.ParentAuthenticates, o.IgnoreCookies, o.SessionCookies = in.Website, in.Authenticates, in.IgnoreCookies, in.SessionCookies
-	o.FetchAsStranger, o.PlainSecrets = in.FetchAsStranger, !in.HidesSecrets
+	o.FetchAsStranger = in.FetchAsStranger
 	o.ParentSeparates = in.Separate
 	o.StrangerAddress, o.UnknownAddress = in.StrangerAddress, in.UnknownAddress
 	if in.Private {

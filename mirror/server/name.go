@@ -39,7 +39,7 @@ func (c *conn) setNameFrom(naming mirror.Fields) bool {
 	}
 	if mirror.HasSecret(target) { // the plain name must fit too, see [mirror.Abbreviated]
 		c.hashed = mirror.AppendConcealed(c.hashed[:0], target)
-		return c.nameAs(target, naming) && (c.setup.PlainSecrets || c.nameAs(asString(c.hashed), naming))
+		return c.nameAs(target, naming) && c.nameAs(asString(c.hashed), naming)
 	}
 	return c.nameAs(target, naming) || !c.setup.Former && c.nameAs(mirror.Abbreviated(target), naming)
 }
