@@ -98,6 +98,52 @@ func TestALeafServesTheDiskOfEachReleaseWithoutItsParent(t *testing.T) {
 	})
 }
 
+// A leaf of 0.9 hashes a URL only if its parent says so.
+func TestALeafThatGoesBackToTheLastReleaseStoresNoSecret(t *testing.T) {
+	withEachRelease(t, testkit.LastRelease, func(t *testing.T, r release) {
+		const inQuery, inPath = "qzxjvkwpqzxjvkwp", "hgfdmnbchgfdmnbc"
+		o, listen := newStoredOrigin(t, r), testkit.Address(t)
+		o.origin.HandleFunc("/hooks/", func(http.ResponseWriter, *http.Request) {})
+		mirrors := fmt.Sprintf("mirrors: [{name: api, listen: %q, address: \"http://%s\"}]\n", listen, o.origin.address)
+		member, leaf := release{program: program}.startLeaf(t, "registries: ["+o.entry(testkit.Address(t))+"]\n", mirrors)
+
+		leaf = leaf.rolledBack(r)
+		leaf.isSynced()
+		page := storedReads[0]
+		if got := o.read("http://" + listen + page.path + "?api_key=" + inQuery); got.body != page.body() {
+			t.Errorf("the read: %v", got)
+		}
+		if got := o.send(t.Context(), http.MethodPost, "http://"+listen+"/hooks/"+inPath, headerOf(), "{}"); got.status != http.StatusOK {
+			t.Errorf("the write: %v", got)
+		}
+		leaf.awaitWritten(1)
+		for _, n := range []*node{leaf, member} {
+			n.Kill() // a stop could compress the store's log
+			n.storesNone(inQuery, inPath)
+		}
+	})
+}
+
+// storesNone demands that no file of a node that has ended has one of the texts.
+func (n *node) storesNone(texts ...string) {
+	n.t.Helper()
+	err := filepath.WalkDir(n.dataDir(), func(path string, entry os.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		for _, text := range texts {
+			if strings.Contains(string(content), text) {
+				n.t.Errorf("%s has %s", path, text)
+			}
+		}
+		return err
+	})
+	if err != nil {
+		n.t.Fatal(err)
+	}
+}
+
 func TestALeafComesBackWithTheTokenThatItGotUnderEachRelease(t *testing.T) {
 	withEachRelease(t, testkit.Release04, func(t *testing.T, r release) {
 		member, leaf := r.startLeaf(t, newLedger(t).withoutPorts(), "")

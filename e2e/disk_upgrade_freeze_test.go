@@ -48,9 +48,51 @@ func TestAFreezeOfEachReleaseGoesOnAlsoOnALeaf(t *testing.T) {
 		if out := member.obeys(asOperator(t, "status")...); !strings.Contains(out, "a freeze serves apps") {
 			t.Errorf("the member has no freeze:\n%s", out)
 		}
+		if _, err := os.Stat(filepath.Join(member.dataDir(), "freezes")); !os.IsNotExist(err) {
+			t.Errorf("the freeze has not moved into the store: %v", err)
+		}
 		leaf.isFrozenAt("first")
 		member.obeys(asOperator(t, "unfreeze", "--registry", "apps")...)
 		leaf.has("web", "second")
+	})
+}
+
+// The store has a record for the freeze, and one for each command or invalidation that has taken a name out of it.
+func TestTheNamesThatEachReleaseHasTakenOutOfAFreezeStayOut(t *testing.T) {
+	withEachRelease(t, testkit.Release09, func(t *testing.T, r release) {
+		all, file := []string{"web", "thawed", "erased", "later"}, testkit.Files(t, "apps.yaml", "")
+		put := func(id string) {
+			text := "services:\n"
+			for _, name := range all {
+				text += fmt.Sprintf("- {name: %s, instances: [{id: %s, address: 10.0.0.1, port: 80}]}\n", name, id)
+			}
+			testkit.WriteFile(t, file, text)
+		}
+		put("first")
+		n := r.start(t, loopback+fmt.Sprintf("registries: [{name: apps, type: file, path: %q, warm: all}]\n", file))
+		for _, name := range all {
+			n.has(name, "first")
+		}
+		n.obeys("freeze", "--registry", "apps")
+		put("second")
+		n.obeys("unfreeze", "thawed", "--registry", "apps")
+		n.obeys("invalidate", "erased", "--registry", "apps", "--mode", "hard")
+		n.Kill()
+
+		n = n.upgraded()
+		n.isFrozenAt("first")
+		n.has("thawed", "second")
+		n.has("erased", "second")
+		n.gives("/v1/services/later", `"first"`)
+		if r.commit != testkit.LastRelease {
+			return
+		}
+		n.obeys("unfreeze", "later", "--registry", "apps")
+		n = n.rolledBack(r)
+		n.isFrozenAt("first")
+		for _, name := range all[1:] {
+			n.has(name, "second")
+		}
 	})
 }
 
@@ -78,9 +120,6 @@ func TestAFreezeOutlastsARollingUpgradeFromTheLastRelease(t *testing.T) {
 			put(next)
 			members[i] = members[i].upgraded()
 			members[i].isFrozenAt(frozen)
-			if _, err := os.Stat(filepath.Join(members[i].dataDir(), "freezes")); !os.IsNotExist(err) {
-				t.Errorf("the release's folder is still there: %v", err)
-			}
 			areInStep(members)
 			areFrozenAt(frozen)
 

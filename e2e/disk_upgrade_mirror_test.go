@@ -3,6 +3,9 @@ package e2e_test
 import (
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -101,6 +104,51 @@ func TestTheResponsesOfEachReleaseAreServedInAnOutage(t *testing.T) {
 		}
 		if got := o.read("http://" + listen + withdrawn.path); got.status != http.StatusBadGateway {
 			t.Errorf("a response that the release has invalidated hard: %v", got)
+		}
+	})
+}
+
+// Erasing an item makes a hole in its segment, so the release and this build each erase one between others.
+func TestTheSegmentsOfEachReleaseAreServedAndErased(t *testing.T) {
+	withEachRelease(t, testkit.Release09, func(t *testing.T, r release) {
+		o, listen := &storedOrigin{mirrored: startMirrors(t, 0, nil), release: r}, testkit.Address(t)
+		for i, size := range []int{17 << 10, 40 << 10, 100 << 10, 30<<10 + 1, 250 << 10} {
+			page := storedRead{path: fmt.Sprint("/page-", i), cacheControl: forAnHour, size: size}
+			o.origin.HandleFunc(page.path, page.serve)
+			o.reads = append(o.reads, page)
+		}
+		n := r.start(t, loopback+"registries: ["+o.entry(listen)+"]\n")
+		o.isServedAt(listen)
+		n.awaitWritten(len(o.reads))
+		if _, err := os.Stat(filepath.Join(n.dataDir(), "bodies", "segments", "table")); err != nil {
+			t.Skip("this file system gets no segments:", err)
+		}
+		o.origin.down()
+
+		var erased []string
+		erase := func(i int) {
+			n.obeys("invalidate", "--registry", "api", "--prefix", o.reads[i].path, "--mode", "hard")
+			erased = append(erased, o.reads[i].path)
+			o.reads = slices.Delete(o.reads, i, i+1)
+		}
+		servesTheRest := func() {
+			t.Helper()
+			o.client.CloseIdleConnections()
+			o.isServedAt(listen)
+			for _, path := range erased {
+				if got := o.read("http://" + listen + path); got.status != http.StatusBadGateway {
+					t.Errorf("%s is erased: %v", path, got)
+				}
+			}
+		}
+		erase(1)
+		n = n.upgraded()
+		servesTheRest()
+		erase(2)
+		servesTheRest()
+		if r.commit == testkit.LastRelease {
+			n.rolledBack(r)
+			servesTheRest()
 		}
 	})
 }

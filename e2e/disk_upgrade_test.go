@@ -77,6 +77,13 @@ func (n *node) upgraded() *node {
 	return startAt(n.t, program, n.config, n.args...)
 }
 
+// rolledBack stops the node, and starts a release with the same files.
+func (n *node) rolledBack(r release) *node {
+	n.t.Helper()
+	n.stop()
+	return startAt(n.t, r.program, n.config, n.args...)
+}
+
 // losesItsEntries deletes the store of a node that has ended, so that only its other files can answer.
 func (n *node) losesItsEntries() {
 	n.t.Helper()

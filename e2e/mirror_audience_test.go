@@ -71,7 +71,8 @@ func TestWhatAFormerLoginHasFetchedNeedsTheOriginsConfirmation(t *testing.T) {
 	}
 }
 
-func TestTheEntriesOfEachReleaseAreRevalidatedBeforeTheirNextHit(t *testing.T) {
+// Since 0.9 an entry says who may get it, and a site stores no response without a lifetime.
+func TestTheEntriesOfEachReleaseAreRevalidatedIfTheyNameNoAudience(t *testing.T) {
 	withEachRelease(t, testkit.Release06, func(t *testing.T, r release) {
 		m, site, api := startMirrors(t, 0, nil), testkit.Address(t), testkit.Address(t)
 		var confirmed atomic.Int32
@@ -95,7 +96,11 @@ func TestTheEntriesOfEachReleaseAreRevalidatedBeforeTheirNextHit(t *testing.T) {
 		for _, url := range []string{site + "/intranet", site + "/public", api + "/intranet", api + "/public"} {
 			m.read("http://" + url)
 		}
-		n.awaitWritten(4)
+		stored, revalidated := 4, int32(2)
+		if r.since(testkit.Release09) {
+			stored, revalidated = 3, 0
+		}
+		n.awaitWritten(stored)
 
 		n.upgraded()
 		m.client.CloseIdleConnections()
@@ -104,8 +109,8 @@ func TestTheEntriesOfEachReleaseAreRevalidatedBeforeTheirNextHit(t *testing.T) {
 				t.Error(got)
 			}
 		}
-		if confirmed.Load() != 2 {
-			t.Errorf("the origin has confirmed two entries %d times", confirmed.Load())
+		if confirmed.Load() != revalidated {
+			t.Errorf("the origin has confirmed %d entries, want %d", confirmed.Load(), revalidated)
 		}
 		m.origin.down()
 		if got := m.read("http://" + site + "/intranet"); got.status != http.StatusBadGateway {
