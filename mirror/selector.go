@@ -138,7 +138,7 @@ func (o *Options) resolve(target, host, link string) string {
 	switch {
 	case to.Host == "":
 		return to.RequestURI()
-	case strings.EqualFold(to.Host, origin.Host), strings.EqualFold(to.Host, configured):
+	case SameHost(to.Host, origin.Host), SameHost(to.Host, configured):
 		if below, ok := strings.CutPrefix(to.RequestURI(), origin.EscapedPath()+"/"); ok {
 			return "/" + below
 		}
@@ -146,7 +146,7 @@ func (o *Options) resolve(target, host, link string) string {
 			return "/" + below
 		}
 	}
-	if strings.EqualFold(to.Host, host) {
+	if SameHost(to.Host, host) {
 		return to.RequestURI()
 	}
 	return ""

@@ -119,4 +119,7 @@ func TestAnOriginMaySpellItsURLWithTheUsualPortAndInCapitals(t *testing.T) {
 	if r := n.expect(201, "POST /new"); r.Header.Get("Location") != "http://localhost/a" {
 		t.Error(r)
 	}
+	if n.expect(200, "GET /a").hit() {
+		t.Error("the write has not invalidated its Location")
+	}
 }
