@@ -56,6 +56,30 @@ func (o *Options) ManifestTag(target, digest string) string {
 	return ""
 }
 
+// ChangedLists returns the lists of a container registry that a write to a manifest changes: the repository's tags, and the
+// referrers of the manifest's subject. The registry names that subject only after a push. response is nil if it has not answered.
+func (o *Options) ChangedLists(method, target string, response http.Header) (changed []registry.Selector) {
+	path, _, _ := strings.Cut(target, "?")
+	if !o.IsOfRegistry(path) || !IsManifest(path) {
+		return nil
+	}
+	end := strings.LastIndex(path, "/manifests/")
+	repository, reference := path[:end], path[end+len("/manifests/"):]
+	var prefixes []string
+	if isTag := !strings.Contains(reference, ":"); isTag || method == http.MethodDelete || path != target { // a query may name tags
+		prefixes = append(prefixes, "/tags/list")
+	}
+	if subject := response.Get("Oci-Subject"); subject != "" || method == http.MethodDelete || response == nil {
+		prefixes = append(prefixes, "/referrers/"+subject)
+	}
+	for _, prefix := range prefixes {
+		if s, err := PrefixSelector(o.Name, repository+prefix); err == nil {
+			changed = append(changed, s)
+		}
+	}
+	return changed
+}
+
 // ImplyManifest spares the registry a pull if a leaf asks for the digest of a manifest that it has just got
 // by its tag. The ticket's Target has that tag. Its Accept is not that of the tag's client, so the tag is tried with
 // each of the shown headers; the digest proves the content. stored returns the record of a name, or nil. o may be nil.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
@@ -71,4 +73,33 @@ func TestAManifestThatIsDeletedByItsDigestIsGoneUnderItsTags(t *testing.T) {
 	n.expect(503, "GET /v2/app/manifests/1")
 	n.expect(200, "GET /v2/app/manifests/2")
 	n.expect(200, "GET /v2/other/manifests/1")
+}
+
+func TestAWriteToAManifestChangesTheListsOfItsRepository(t *testing.T) {
+	image, other, signature := "sha256:"+strings.Repeat("ab", 32), "sha256:"+strings.Repeat("cd", 32), "sha256:"+strings.Repeat("ef", 32)
+	referrers := "/v2/a/referrers/" + image
+	lists := []string{referrers, referrers + "?artifactType=x", "/v2/a/referrers/" + other, "/v2/a/tags/list", "/v2/b/tags/list"}
+	for _, row := range []struct {
+		write, said string
+		changed     []string
+	}{
+		{"PUT /v2/a/manifests/" + signature, "Oci-Subject: " + image, lists[:2]},
+		{"PUT /v2/a/manifests/" + image, "", nil},
+		{"PUT /v2/a/manifests/1", "", lists[3:4]},
+		{"DELETE /v2/a/manifests/" + signature, "", lists[:4]},
+	} {
+		n, say := startSaying(t, withProfile("images"))
+		say(utterance{200, forAnHour, "{}"})
+		for _, list := range lists {
+			n.expect(200, "GET "+list)
+		}
+		say(utterance{202, row.said, ""})
+		n.expect(202, row.write)
+		say(unavailable)
+		for _, list := range lists {
+			if r := n.expect(200, "GET "+list); strings.Contains(r.how(), "stale-if-error") != slices.Contains(row.changed, list) {
+				t.Errorf("after %s, %s gets %s", row.write, list, r.how())
+			}
+		}
+	}
 }

@@ -147,6 +147,10 @@ func (c *conn) invalidate(mode registry.Mode, response http.Header) bool {
 		return false
 	}
 	_ = c.guest.Invalidate(mode, c.toInvalidate(changed)) // the write has happened, even if a node is dead
+	// A registry's former lists still lead to the stored images, so they stay for an outage.
+	if lists := c.setup.ChangedLists(c.request.method, strings.Clone(c.request.target), response); lists != nil {
+		_ = c.guest.Invalidate(registry.ModeVerify, c.toInvalidate(lists))
+	}
 	return true
 }
 
