@@ -30,7 +30,6 @@ type mirrors struct {
 	replicator *replicator // nil: this node is no member, or has no store
 	shown      shownHeaders
 	invalidate invalidateFunc
-	hashesURLs func() bool // see [Cache.HashURLsWhile]
 
 	peerFetches   chan struct{} // see maxPeerFetches
 	peerFetchedAt atomic.Int64  // when a peer last sent a variant

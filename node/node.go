@@ -287,7 +287,6 @@ func (n *Node) Open() error {
 	if n.copiesUp != nil {
 		n.copiesUp.Open(n.cache)
 	}
-	n.cache.HashURLsWhile(func() bool { return true })
 	if err := n.cache.Open(); err != nil {
 		return err
 	}

@@ -68,7 +68,7 @@ func TestAWriteInvalidatesWhatItMayHaveChanged(t *testing.T) {
 	if all := fmt.Sprint(n.audits()); strings.Contains(all, "?b") {
 		t.Errorf("the audit log has a parameter: %s", all)
 	}
-	if e := n.audits()[0]; e.What != "write" || e.Request != "PUT /a" || e.Status != 204 || e.ID == "" || e.Selectors[0].Prefix != "a#" {
+	if e := n.audits()[0]; e.What != "write" || e.Request != "PUT /a" || e.Status != 204 || e.ID == "" || e.Selectors[0].Prefix != "[not shown]" {
 		t.Errorf("%+v", e)
 	}
 }
