@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"net/http"
 	"net/url"
 	"time"
 
@@ -29,12 +30,39 @@ func (c *Client) ForceReloadPlugin(ctx context.Context, name string) error {
 // It waits for a minute more than [Options].Timeout, and that time begins anew
 // while the node compiles a plugin. After a timeout, the reload may still take effect.
 func (c *Client) ReloadConfig(ctx context.Context) error {
-	return c.reload(ctx, "/v1/config/reload", nil)
+	_, err := c.Reload(ctx, ReloadOptions{})
+	return err
 }
 
 // ForceReloadConfig is [Client.ReloadConfig] without a trial of new versions of plugins.
 func (c *Client) ForceReloadConfig(ctx context.Context) error {
-	return c.reload(ctx, "/v1/config/reload", url.Values{"force": {"true"}})
+	_, err := c.Reload(ctx, ReloadOptions{Force: true})
+	return err
+}
+
+// ReloadOptions say how a node reloads its configuration.
+type ReloadOptions struct {
+	Force bool // new versions of plugins take over without a trial
+}
+
+// A ReloadReport says what a reload has done.
+type ReloadReport struct {
+	Reloaded bool     `json:"reloaded"`
+	Warnings []string `json:"warnings,omitempty"` // for each mirror, how many of its entries have become stale or useless
+}
+
+// Reload is [Client.ReloadConfig], and also returns what the change has cost.
+func (c *Client) Reload(ctx context.Context, o ReloadOptions) (ReloadReport, error) {
+	k := call{method: http.MethodPost, path: "/v1/config/reload", body: struct{}{}, wait: reloadWait, busy: c.isCompiling}
+	if o.Force {
+		k.query = url.Values{"force": {"true"}}
+	}
+	var report ReloadReport
+	a, err := c.call(ctx, k, &report)
+	if err == nil && !report.Reloaded {
+		err = c.unconfirmed(k, a)
+	}
+	return report, err
 }
 
 type onCompileKey struct{}

@@ -808,7 +808,9 @@ paths:
                 type: object
                 required: [reloaded]
                 additionalProperties: false
-                properties: {reloaded: {type: boolean}}
+                properties:
+                  reloaded: {type: boolean}
+                  warnings: {type: array, items: {type: string}, description: "For each mirror, how many of its entries the change has made stale or useless."}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -3784,6 +3786,7 @@ components:
               changes: {type: string, description: "The keys and entries that a reload changes, separated by commas."}
               kept: {type: string, description: "Those that have not gone back, because that could restore access."}
               file_warnings: {type: integer, description: "How many warnings `edgecache check` has for the member's file."}
+              entry_losses: {type: string, description: "A line for each mirror of which the reload makes entries on the member stale or useless."}
               trial: {$ref: "#/components/schemas/PluginTrial"}
     PluginTrial:
       type: object

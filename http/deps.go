@@ -38,11 +38,12 @@ type Deps struct {
 	Coverage      func() []registry.Coverage                                                                       // nil: there is no forecast
 	Registries    func() []registry.RegistryStatus
 	Ready         func() (ready bool, faults []registry.Fault)
-	Plugins       func() []registry.PluginStatus  // nil: there are none
-	ReloadPlugin  func(name string) error         // returns registry.ErrNotFound if there is no such plugin; nil: there are none
-	Reload        func(ctx context.Context) error // reads the configuration again; after an error, the old one stays
-	Rollouts      Rollouts                        // nil: there are no plugins
-	Freezes       Freezes                         // nil: the node has none
+	Plugins       func() []registry.PluginStatus // nil: there are none
+	ReloadPlugin  func(name string) error        // returns registry.ErrNotFound if there is no such plugin; nil: there are none
+	Rollouts      Rollouts                       // nil: there are no plugins
+	Freezes       Freezes                        // nil: the node has none
+	// Reload reads the configuration again. After an error, the old one stays. The warnings say what the change costs the mirrors.
+	Reload func(ctx context.Context) (warnings []string, err error)
 	// Copied reports whether no response has to move to or from this member; nil: none has.
 	Copied func() bool
 	// CopiesQueued returns how many responses this member has yet to offer to their replicas; nil: that is unknown.
@@ -59,7 +60,7 @@ type Deps struct {
 	// ForcePlugin and ForceReload do the same without a trial of new versions of
 	// plugins. nil: there is no trial.
 	ForcePlugin func(name string) error
-	ForceReload func(ctx context.Context) error
+	ForceReload func(ctx context.Context) (warnings []string, err error)
 	// PluginLog and PluginFixture return registry.ErrNotFound if there is no such plugin,
 	// and keep none of their arguments. nil: there are none.
 	PluginLog     func(name string, after uint64) (registry.PluginLog, error)

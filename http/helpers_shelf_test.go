@@ -131,7 +131,7 @@ func openShelvesBeside(t *testing.T, tokens []http.Token, names []string, others
 		Status:        func() registry.NodeStatus { return registry.NodeStatus{Degraded: []string{told}} },
 		Registries:    n.cache.Registries,
 		Members:       func() []registry.MemberStatus { return nil },
-		Reload:        func(context.Context) error { return nil },
+		Reload:        func(context.Context) ([]string, error) { return nil, nil },
 		Metrics: func(w io.Writer, _ string) (string, error) {
 			_, err := io.WriteString(w, told)
 			return "text/plain", err

@@ -37,14 +37,16 @@ func (s *Server) reload(c *call) error {
 	if force && s.deps.ForceReload != nil {
 		reload = s.deps.ForceReload
 	}
-	if err := reload(s.base); err != nil {
+	warnings, err := reload(s.base)
+	if err != nil {
 		s.logChange(c, "configuration reload refused", "error", err)
 		return problem.BadConfig.Because("nothing changed: %v", err)
 	}
 	s.logChange(c, "configuration reloaded")
 	return writeJSON(c, fasthttp.StatusOK, struct {
-		Reloaded bool `json:"reloaded"`
-	}{true})
+		Reloaded bool     `json:"reloaded"`
+		Warnings []string `json:"warnings,omitempty"`
+	}{true, warnings})
 }
 
 // reloadPlugin answers POST /v1/plugins/{name}/reload. The body is empty or {}.

@@ -464,14 +464,14 @@ func (n *contractNode) deps() http.Deps {
 			}
 			return false, []registry.Fault{{Kind: "loading", Text: "loading"}}
 		},
-		Reload: func(ctx context.Context) error {
+		Reload: func(ctx context.Context) ([]string, error) {
 			if _, limited := ctx.Deadline(); limited {
-				return errors.New("the request has a time limit, which compilations may exceed")
+				return nil, errors.New("the request has a time limit, which compilations may exceed")
 			}
 			if err := n.reload.Load(); err != nil {
-				return *err
+				return nil, *err
 			}
-			return nil
+			return nil, nil
 		},
 		Metrics: func(w io.Writer, accept string) (string, error) {
 			_, err := io.WriteString(w, strings.Repeat("edgecache_lookups_total 1\n", int(n.metrics.Load())/26+1))

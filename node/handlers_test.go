@@ -42,7 +42,7 @@ func TestKeysThatDoNotSuitTheKindOfAnEntryAreRefused(t *testing.T) {
 		"name: g, plugin: builtin:zone-affinity, allow: [api]": "allow: only a handler fetches",
 	} {
 		testkit.WriteFile(t, n.file, n.head+openPort+head+"filters: [{"+keys+"}]")
-		if err := n.reloadAll(t.Context(), true); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := n.reloadAll(t.Context(), true); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", keys, err, want)
 		}
 	}

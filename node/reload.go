@@ -61,10 +61,13 @@ func (r *reloads) faults() (faults []fault.Fault) {
 
 // reload reads the configuration again, and applies it as a whole. If it
 // returns an error, nothing has changed.
-func (n *Node) reload(ctx context.Context) error { return n.reloadAll(ctx, false) }
+func (n *Node) reload(ctx context.Context) error {
+	_, err := n.reloadAll(ctx, false)
+	return err
+}
 
-// reloadAll is reload. With force, new versions of plugins take over without a trial.
-func (n *Node) reloadAll(ctx context.Context, force bool) error {
+// reloadAll is reload, and also returns [Node.lossesOf]. With force, new versions of plugins take over without a trial.
+func (n *Node) reloadAll(ctx context.Context, force bool) (losses []string, _ error) {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
 	n.tellSystemd(reloadingState())
@@ -74,17 +77,18 @@ func (n *Node) reloadAll(ctx context.Context, force bool) error {
 		err = config.RefuseChanges(n.config, cfg)
 	}
 	if err == nil {
+		losses = n.lossesOf(cfg)
 		err = n.reloadTo(ctx, &text, change{via: viaReload, config: cfg, modules: n.deployed(), try: !force})
 	}
 	if err != nil {
 		n.reloads.noteRefused()
-		return err
+		return nil, err
 	}
 	n.reloads.override()
-	for _, w := range warnings {
+	for _, w := range slices.Concat(warnings, losses) {
 		n.log.Warn(w)
 	}
-	return nil
+	return losses, nil
 }
 
 // reloadTo applies a whole configuration, whose file has this text. The caller holds n.reloading.

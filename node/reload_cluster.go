@@ -91,6 +91,8 @@ func (r *clusterReload) stage(ctx context.Context, staged *rollout.Staged) (err 
 		}
 	}
 	staged.Observed, staged.Warnings = r.counts(), len(r.warnings)
+	staged.Losses = n.lossesOf(r.next.Config)
+	r.warnings = append(r.warnings, staged.Losses...)
 	cfg = cfg.WithLoaded(r.next.Modules)
 	cfg.Tracing.Endpoint = "" // a second tracer would take over the process's handler of its errors
 	tried, err := Try(cfg, Options{Version: n.version, Compile: n.compile})

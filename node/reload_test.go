@@ -63,7 +63,11 @@ func TestLeavesFollowEachWayToANewAdapter(t *testing.T) {
 		{"reloaded", func() error { write("shop", "reloaded"); return member.reloadPlugin("shop", true) }},
 		{"deployed", func() error { return rolloutHost{member.Node}.Run("shop", write("next", "deployed")) }},
 		{"reloaded", func() error { return rolloutHost{member.Node}.Run("shop", "") }},
-		{"configured", func() error { write("shop", "configured"); return member.reloadAll(t.Context(), true) }},
+		{"configured", func() error {
+			write("shop", "configured")
+			_, err := member.reloadAll(t.Context(), true)
+			return err
+		}},
 	} {
 		if err := way.change(); err != nil {
 			t.Fatal(err)
@@ -76,7 +80,7 @@ func TestLeavesFollowEachWayToANewAdapter(t *testing.T) {
 func (f fleetNode) reloadWith(t *testing.T, text string) {
 	t.Helper()
 	testkit.WriteFile(t, f.file, f.head+text)
-	if err := f.reloadAll(t.Context(), true); err != nil {
+	if _, err := f.reloadAll(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -66,15 +66,20 @@ func (n *Node) followTrials() {
 	}
 }
 
-// forceReload reloads one plugin, or for "" the configuration, without a trial. It also accepts what a start has lost.
-func (n *Node) forceReload(ctx context.Context, plugin string) (err error) {
-	if plugin == "" {
-		err = n.reloadAll(ctx, true)
-	} else {
-		err = n.reloadPlugin(plugin, true)
-	}
+// forceReload reloads the configuration without a trial. It also accepts what a start has lost.
+func (n *Node) forceReload(ctx context.Context) (losses []string, err error) {
+	losses, err = n.reloadAll(ctx, true)
 	if err == nil {
-		n.restart.Accept(ctx, plugin)
+		n.restart.Accept(ctx, "")
+	}
+	return losses, err
+}
+
+// forcePlugin is forceReload for one plugin.
+func (n *Node) forcePlugin(name string) error {
+	err := n.reloadPlugin(name, true)
+	if err == nil {
+		n.restart.Accept(context.Background(), name)
 	}
 	return err
 }

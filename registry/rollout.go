@@ -74,6 +74,9 @@ type RolloutNode struct {
 	Kept    string `json:"kept,omitempty"` // what has not gone back, because that could give access back
 
 	FileWarnings int `json:"file_warnings,omitempty"` // of a reload: how many warnings edgecache check has for the member's file
+
+	// EntryLosses has a line for each mirror of which a reload makes entries on the member stale or useless.
+	EntryLosses string `json:"entry_losses,omitempty"`
 }
 
 // The states of a member in a rollout.

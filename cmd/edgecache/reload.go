@@ -50,11 +50,11 @@ func reloadCommand(g *cli.Globals) *cobra.Command {
 
 func reloadNode(ctx context.Context, g *cli.Globals, force bool) error {
 	return reload(ctx, g, "its configuration", true, func(ctx context.Context, c *client.Client) (string, error) {
-		reload := c.ReloadConfig
-		if force {
-			reload = c.ForceReloadConfig
+		report, err := c.Reload(ctx, client.ReloadOptions{Force: force})
+		for _, warning := range report.Warnings {
+			fmt.Fprintln(g.Stderr, term.Clean("warning: "+warning))
 		}
-		return "configuration reloaded", reload(ctx)
+		return "configuration reloaded", err
 	})
 }
 

@@ -38,7 +38,7 @@ type Source struct {
 	timeout       *headTimeout
 	identity      string
 	logins        *atomic.Pointer[mirror.Logins]
-	settings      map[*mirror.Rule]string // see [Source.identify]
+	settings      map[*mirror.Rule]ruleDigests // see [Source.identify]
 	refusal       *refusal
 	tokens        *tokens
 	quotas        *quotas
@@ -195,7 +195,7 @@ func (s *Source) newFetch(ctx context.Context, name string) (f *fetch, err error
 	case mirror.IsAbbreviated(name):
 		f.request.Target = ticket.Target
 	}
-	f.settings = s.settings[s.options.Rule(f.request.Target)]
+	f.settings = s.settings[s.options.Rule(f.request.Target)].shaping
 	return f, nil
 }
 

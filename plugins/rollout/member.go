@@ -46,6 +46,7 @@ type Staged struct {
 	Changes  []string   `json:"changes,omitempty"`
 	Kept     []string   `json:"kept,omitempty"`
 	Warnings int        `json:"warnings,omitempty"` // about the file; their texts may quote settings
+	Losses   []string   `json:"losses,omitempty"`   // see [registry.RolloutNode.EntryLosses]
 	Observed []Observed `json:"observed,omitempty"` // the plugins that change, with the counts of their running versions
 }
 

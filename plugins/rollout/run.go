@@ -221,6 +221,7 @@ func (r *run) stage() error {
 			p.report.Running = cmp.Or(a.Staged.Running, p.report.Running)
 			p.report.Changes, p.report.Kept = strings.Join(a.Staged.Changes, ", "), strings.Join(a.Staged.Kept, ", ")
 			p.report.FileWarnings = a.Staged.Warnings
+			p.report.EntryLosses = strings.Join(a.Staged.Losses, "\n")
 			p.watch(a.Staged.Observed...)
 			if err != nil {
 				p.report.State, p.report.Error = registry.NodeRefused, err.Error()

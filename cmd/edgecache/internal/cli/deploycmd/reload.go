@@ -119,6 +119,9 @@ func printFiles(w io.Writer, r *registry.Rollout) {
 		if n.FileWarnings > 0 {
 			fmt.Fprintln(w, term.Clean("warning: the file of "+n.Name+" has "+term.Plural(n.FileWarnings, "warning")+"; run edgecache check there"))
 		}
+		for loss := range strings.Lines(n.EntryLosses) {
+			fmt.Fprintln(w, term.Clean("warning: "+n.Name+": "+strings.TrimSpace(loss)))
+		}
 	}
 	printWarnings(w, r)
 }

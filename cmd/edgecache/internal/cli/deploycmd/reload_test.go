@@ -42,9 +42,9 @@ func TestAQuickReloadStillNamesWhoHasSwitchedAndWhoseFileHasWarnings(t *testing.
 	progress := rolloutProgress{to: &out, told: map[string]string{}}
 	progress.print(&registry.Rollout{Plugin: registry.ConfigRollout, State: registry.RolloutDone, Nodes: []registry.RolloutNode{
 		{Name: "a", State: registry.NodeConfirmed, Running: "1", New: "2", Changes: "cache"},
-		{Name: "b", State: registry.NodeConfirmed, Running: "2", New: "2", FileWarnings: 1},
+		{Name: "b", State: registry.NodeConfirmed, Running: "2", New: "2", FileWarnings: 1, EntryLosses: "mirror x: lost\nmirror y: stale"},
 	}})
-	const want = "\n\nwarning: the file of b has 1 warning; run edgecache check there\na switched to 2\na confirmed\nb confirmed\n"
+	const want = "\n\nwarning: the file of b has 1 warning; run edgecache check there\nwarning: b: mirror x: lost\nwarning: b: mirror y: stale\na switched to 2\na confirmed\nb confirmed\n"
 	if got := out.String(); !strings.HasSuffix(got, want) {
 		t.Error(got)
 	}
