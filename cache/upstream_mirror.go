@@ -121,7 +121,7 @@ func (u *upstream) grant(c mirror.Claim) mirror.Grant {
 // notePurgeLocked follows an invalidation. A hard one ends the trace of its name or URL, and the note of its credential.
 func (u *upstream) notePurgeLocked(s registry.Selector, m registry.Mode) {
 	ms := u.mirror
-	if ms == nil || m != registry.ModeHard {
+	if ms == nil || m != registry.ModeHard || s.Host != "" { // a trace also stands for the copies of other hosts
 		return
 	}
 	if s.Tag != "" {

@@ -16,6 +16,9 @@ import (
 // Selectors say what an invalidation or a refresh covers: everything that
 // Services, Tags, Prefixes, URLs or All selects. If Registry is set, they select
 // only from that registry, and Registry alone covers all of it.
+//
+// A URL with a host selects only in the mirrors that can serve it, and where each host has its own
+// responses, only those of that host. [Confirmation] has the outcome in Covered.
 type Selectors struct {
 	Services []Key    `json:"services,omitempty"`
 	Tags     []string `json:"tags,omitempty"`

@@ -3023,6 +3023,7 @@ components:
         name: {type: string}
         url: {type: string, description: "With `authors=true`: a URL of a mirror."}
         prefix: {type: string}
+        host: {type: string, description: "With `authors=true`: the only host of a mirror that is concerned."}
         tag: {type: string}
         registry: {type: string, description: Left out if all registries are concerned.}
         mode: {type: string, enum: [soft, verify, hard], description: "Of an invalidation: what may still be served."}
@@ -3078,7 +3079,8 @@ components:
           items: {type: string}
           description: |
             URLs of a mirror, or their paths and queries, each in all its variants. Without `registry` they count in every
-            mirror, and so do `prefixes` that begin with `/`.
+            mirror that can serve them, and so do `prefixes` that are URLs. In a mirror with `preserve_host`, the host of a URL
+            selects only the responses for that host.
         registry: &registry_name {type: string}
         all: &all {type: boolean}
         timeout:
@@ -3122,6 +3124,18 @@ components:
         matched: {type: integer, minimum: 0, description: "With `Prefer: count`: the records in this node's memory that the invalidation covered, among those that the token may read. Absent if a prefix ends within a secret in a mirror's URL."}
         waited_for: {type: string, description: "With `wait=fleet`: what the call has waited for, if that took more than a second."}
         advice: {type: string, description: "While no majority has the invalidation: what to do."}
+        covered:
+          type: array
+          description: "Only in the answer to the request itself: what its URLs have come to, in each mirror."
+          items:
+            type: object
+            required: [registry]
+            additionalProperties: false
+            properties:
+              registry: {type: string}
+              host: {type: string, description: Left out if all hosts are covered.}
+              url: {type: string, description: A path and its query.}
+              prefix: {type: string, description: "In place of `url`: the beginning of all that are covered."}
         hint:
           type: object
           description: "If `matched` is 0: what may have been meant."

@@ -44,6 +44,8 @@ type Deps struct {
 	Freezes       Freezes                        // nil: the node has none
 	// Reload reads the configuration again. After an error, the old one stays. The warnings say what the change costs the mirrors.
 	Reload func(ctx context.Context) (warnings []string, err error)
+	// Serving is mirror.Serving for the mirrors with these names; nil: each serves any URL for all hosts.
+	Serving func(mirrors []string, url string) []registry.Selector
 	// Copied reports whether no response has to move to or from this member; nil: none has.
 	Copied func() bool
 	// CopiesQueued returns how many responses this member has yet to offer to their replicas; nil: that is unknown.
@@ -110,6 +112,9 @@ func (d Deps) withDefaults() Deps {
 	}
 	if d.Plugins == nil {
 		d.Plugins = func() []registry.PluginStatus { return nil }
+	}
+	if d.Serving == nil {
+		d.Serving = servingAll
 	}
 	if d.ReloadPlugin == nil {
 		d.ReloadPlugin = func(string) error { return registry.ErrNotFound }

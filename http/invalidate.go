@@ -82,6 +82,7 @@ func (s *Server) invalidate(c *call) error {
 	} else {
 		confirmation, err = s.deps.Control.Await(wait, inv.ID(), b.Wait)
 	}
+	confirmation.Covered = b.covered
 	if confirmation.Matched = matched; matched != nil && *matched == 0 {
 		confirmation.Hint = s.hintAtNoMatch(c, &b)
 	}
@@ -184,6 +185,7 @@ func (s *Server) selectors(c *call, b *selectorBody, fields map[string]fieldDeco
 	if err := decodeObject(body, "", fields); err != nil {
 		return nil, err
 	}
+	b.serving = s.deps.Serving
 	known := c.knownRegistries()
 	mirrors := slices.DeleteFunc(s.mirrors(), func(name string) bool {
 		return !c.token.MayChange(name) && !slices.Contains(known, name) || !c.reads().ReachKeys(name)
@@ -255,6 +257,9 @@ func describe(selectors []registry.Selector) string {
 		in := ""
 		if s.Key.Registry != "" {
 			in = " in " + s.Key.Registry
+		}
+		if s.Host != "" {
+			in = " of " + s.Host + in
 		}
 		switch {
 		case s.Key.Name != "":

@@ -85,10 +85,22 @@ func (s *Server) hintAtURL(c *call, within, url string) *registry.Hint {
 			return &registry.Hint{Text: "the node holds this path only with a query", Instead: registry.Suggestion{Prefix: prefix}}
 		}
 	}
+	if target := mirror.TargetOf(url); target != url && s.holdsForAnyHost(c, within, target) {
+		return &registry.Hint{Text: "the node holds this path only for other hosts", Instead: registry.Suggestion{URL: target}}
+	}
 	if text := s.hintAtHandlers(c, within, url); text != "" {
 		return &registry.Hint{Text: text}
 	}
 	return nil
+}
+
+func (s *Server) holdsForAnyHost(c *call, within, target string) bool {
+	of, err := mirror.URLSelector(within, target)
+	if err != nil || s.endsInSecret(of) {
+		return false
+	}
+	rows, _ := s.entriesOf(c, entriesQuery{EntriesQuery: registry.EntriesQuery{Registry: within, Limit: 1}, ofMirrors: mirror.Spellings(of.Prefix)})
+	return len(rows) > 0
 }
 
 // hintAtHandlers is [mirror.HintAtHandlers] for a caller who may list the plugins.

@@ -26,7 +26,9 @@ type selectorBody struct {
 	Wait     registry.Level
 	Timeout  time.Duration
 
-	anyKey bool // some registry takes any key
+	anyKey  bool                                                   // some registry takes any key
+	serving func(mirrors []string, url string) []registry.Selector // see [Deps.Serving]
+	covered []registry.CoveredURLs                                 // what its URLs have come to
 }
 
 // fields returns the decoders of the fields that both routes accept.

@@ -36,7 +36,7 @@ func urlsExpected(name string) string {
 
 // takeURLs returns the selectors for the body's URLs, and for its prefixes of URLs, which
 // it takes out of the body. No name of a service looks like these. They count in the body's
-// registry or, without one, in each mirror.
+// registry or, without one, in each mirror that can serve them.
 func (b *selectorBody) takeURLs(mirrors []string) (list []registry.Selector, err error) {
 	for i, k := range b.Services {
 		if in := slices.Contains(mirrors, k.Registry) || k.Registry == "" && slices.Contains(mirrors, b.Registry); in && !strings.Contains(k.Name, "#") {
@@ -56,13 +56,11 @@ func (b *selectorBody) takeURLs(mirrors []string) (list []registry.Selector, err
 		return nil, &bodyError{"urls", "this node has no mirror; only a registry of type http has URLs"}
 	}
 	add := func(field string, i int, text string, selector func(string, string) (registry.Selector, error)) {
-		for _, name := range mirrors {
-			s, bad := selector(name, mirror.TargetOf(text))
-			if list = append(list, s); bad != nil {
-				err = cmp.Or[error](err, &bodyError{fmt.Sprintf("%s[%d]", field, i), bad.Error()})
-				return
-			}
+		selectors, bad := b.selectorsOfURL(mirrors, text, selector)
+		if bad != nil {
+			err = cmp.Or[error](err, &bodyError{fmt.Sprintf("%s[%d]", field, i), bad.Error()})
 		}
+		list = append(list, selectors...)
 	}
 	for i, text := range b.URLs {
 		add("urls", i, text, mirror.PurgeSelector)
@@ -76,5 +74,43 @@ func (b *selectorBody) takeURLs(mirrors []string) (list []registry.Selector, err
 		}
 	}
 	b.Prefixes = others
+	for _, s := range list {
+		b.covered = append(b.covered, coveredBy(s))
+	}
 	return list, err
+}
+
+// selectorsOfURL returns a selector in each of the mirrors that can serve a URL.
+func (b *selectorBody) selectorsOfURL(mirrors []string, text string, selector func(string, string) (registry.Selector, error)) (list []registry.Selector, err error) {
+	for _, whole := range b.serving(mirrors, text) {
+		s, err := selector(whole.Key.Registry, mirror.TargetOf(text))
+		if err != nil {
+			return nil, err
+		}
+		s.Host = whole.Host
+		list = append(list, s)
+	}
+	if len(list) == 0 {
+		host, _ := mirror.HostOf(text)
+		return nil, fmt.Errorf("%s is not in server_names or domains of %s; one of those hosts expected, or only the path for all of them", host, strings.Join(mirrors, " or "))
+	}
+	return list, nil
+}
+
+// servingAll is the default of [Deps.Serving].
+func servingAll(mirrors []string, _ string) (list []registry.Selector) {
+	for _, name := range mirrors {
+		list = append(list, registry.Selector{Key: registry.Key{Registry: name}})
+	}
+	return list
+}
+
+func coveredBy(s registry.Selector) registry.CoveredURLs {
+	covered := registry.CoveredURLs{Registry: s.Key.Registry, Host: s.Host}
+	if url, _ := mirror.URLOf(s.Prefix); strings.HasSuffix(s.Prefix, "#") {
+		covered.URL = url
+	} else {
+		covered.Prefix = url
+	}
+	return covered
 }

@@ -20,7 +20,7 @@ func TestURLsSelectTheResponsesOfMirrors(t *testing.T) {
 		`{"urls": ["/a", "b"]}`:                              "urls[1]: a path that begins with /",
 		`{"urls": ["/a", "/b/%2e%2e/c"], "prefixes": ["/"]}`: "urls[1]: a path without the segments",
 	} {
-		var b selectorBody
+		b := selectorBody{serving: servingAll}
 		if err := decodeObject([]byte(body), "", b.fields()); err != nil {
 			t.Fatal(err)
 		}

@@ -153,6 +153,9 @@ func appendNotice(dst []byte, n *registry.Notice) []byte {
 			field("prefix", url)
 		}
 	}
+	if n.OfMirror {
+		field("host", n.Selector.Host)
+	}
 	field("registry", n.Selector.Key.Registry)
 	if n.Mode != registry.ModeNone {
 		field("mode", n.Mode.String())

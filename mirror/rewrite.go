@@ -50,7 +50,7 @@ func (o *Options) Respelled(s registry.Selector) (registry.Selector, bool) {
 		return s, false
 	}
 	stored := o.Rule("/" + name).Target("/" + name)[1:]
-	return registry.Selector{Key: s.Key, Prefix: stored + "#"}, stored != name
+	return registry.Selector{Key: s.Key, Prefix: stored + "#", Host: s.Host}, stored != name
 }
 
 // Cookies returns the headers of a request without the cookies that the rule drops. It changes h.

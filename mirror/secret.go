@@ -122,7 +122,7 @@ func WithHashedURLs(selectors []registry.Selector) (list []registry.Selector) {
 			if !strings.HasSuffix(prefix, "#") {
 				hashed = hashed[:strings.IndexByte(hashed, '?')+1]
 			}
-			add(registry.Selector{Key: s.Key, Prefix: hashed})
+			add(registry.Selector{Key: s.Key, Prefix: hashed, Host: s.Host})
 		}
 	}
 	return list
@@ -136,9 +136,9 @@ func WithoutSecrets(s registry.Selector, mayHash bool) []registry.Selector {
 	in := registry.Key{Registry: s.Key.Registry}
 	switch before, has := beforeSecret(target); {
 	case has && whole && mayHash:
-		return WithHashedURLs([]registry.Selector{{Key: in, Prefix: target + "#"}})
+		return WithHashedURLs([]registry.Selector{{Key: in, Prefix: target + "#", Host: s.Host}})
 	case has:
-		return []registry.Selector{{Key: in, Prefix: before}}
+		return []registry.Selector{{Key: in, Prefix: before, Host: s.Host}}
 	}
 	s.Prefix = BeforeOpenSecret(s.Prefix)
 	return []registry.Selector{s}

@@ -76,6 +76,7 @@ func (n *Node) deps() httpd.Deps {
 		Control:  n.cache,
 		Node:     n.options.Name, Version: n.version, Zone: n.options.Zone, Durable: n.disk != nil,
 		RegistryNames: func() []string { return *n.names.Load() },
+		Serving:       n.mirrorsServing,
 		Status:        n.Status,
 		Traffic:       n.traffic,
 		Calls:         n.cache.Calls,

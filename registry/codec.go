@@ -209,9 +209,10 @@ func AppendInvalidation(dst []byte, inv *Invalidation) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, inv.Epoch)
 	dst = binary.BigEndian.AppendUint64(dst, inv.Seq)
 	dst = append(dst, byte(inv.Mode))
-	dst = binary.AppendUvarint(dst, uint64(len(inv.Selectors)))
-	for i := range inv.Selectors {
-		dst = appendSelector(dst, &inv.Selectors[i])
+	selectors := withHostMarks(inv.Selectors)
+	dst = binary.AppendUvarint(dst, uint64(len(selectors)))
+	for i := range selectors {
+		dst = appendSelector(dst, &selectors[i])
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(inv.Versions)))
 	for _, v := range inv.Versions {
@@ -287,6 +288,9 @@ func ParseInvalidation(data []byte) (*Invalidation, error) {
 	}
 	if d.err != nil {
 		return nil, fmt.Errorf("invalidation %s: %w", inv.ID(), d.err)
+	}
+	if inv.Versions == nil { // a watch knows no hosts
+		inv.Selectors = withHosts(inv.Selectors)
 	}
 	return inv, nil
 }

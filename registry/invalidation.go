@@ -52,6 +52,30 @@ type Selector struct {
 	Tag    string
 	Prefix string
 	All    bool
+
+	// Host narrows a prefix in a mirror, or a whole mirror, to the responses for one host, see [MayBeOfHost].
+	// Code that ignores it covers more, and never less.
+	Host string
+}
+
+// hostTag begins the tag that says for which host a response was made. Its name has only a digest of that.
+const hostTag = ":host="
+
+// HostTag returns the tag of the responses that were made for a host.
+func HostTag(host string) string { return hostTag + host }
+
+// MayBeOfHost reports whether a record with these tags may have been made for a host. One that names no host
+// may be of any, as all of release 0.9 are.
+func MayBeOfHost(tags []string, host string) bool {
+	namesOther := false
+	for _, tag := range tags {
+		named, isHost := strings.CutPrefix(tag, hostTag)
+		if isHost && named == host {
+			return true
+		}
+		namesOther = namesOther || isHost
+	}
+	return !namesOther
 }
 
 // ByKey reports whether the selector covers one name.
@@ -61,6 +85,9 @@ func (s Selector) ByKey() bool { return s.Key.Name != "" }
 // has the given tags. A proof of absence has no tags.
 func (s Selector) Covers(k Key, tags []string) bool {
 	if s.Key.Registry != "" && s.Key.Registry != k.Registry {
+		return false
+	}
+	if s.Host != "" && !MayBeOfHost(tags, s.Host) {
 		return false
 	}
 	switch {

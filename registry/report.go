@@ -59,6 +59,16 @@ type Confirmation struct {
 	WaitedFor string   `json:"waited_for,omitempty"` // with wait=fleet: what took more than a second
 	Hint      *Hint    `json:"hint,omitempty"`       // if Matched is 0: what may have been meant
 	Advice    string   `json:"advice,omitempty"`     // see [Confirmation.WithoutMajority]
+
+	Covered []CoveredURLs `json:"covered,omitempty"` // only in the first answer: what the URLs of the request have come to
+}
+
+// CoveredURLs are what an invalidation covers in one mirror. They have either URL or Prefix.
+type CoveredURLs struct {
+	Registry string `json:"registry"`
+	Host     string `json:"host,omitempty"`   // "": all hosts
+	URL      string `json:"url,omitempty"`    // a path and its query
+	Prefix   string `json:"prefix,omitempty"` // the beginning of such
 }
 
 // A Hint says why a selector may have matched nothing.

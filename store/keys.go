@@ -76,6 +76,7 @@ const (
 	kindPrefix   = 'p'
 	kindRegistry = 'r'
 	kindAll      = 'a'
+	kindHost     = 'h' // its text is the host, a slash, and a prefix that may be empty
 )
 
 // canonical returns a wide selector in the form that parseGenerationKey gives
@@ -89,6 +90,8 @@ func canonical(s registry.Selector) registry.Selector {
 func appendGenerationKey(dst []byte, s registry.Selector) []byte {
 	kind, text := byte(kindAll), ""
 	switch {
+	case s.Host != "":
+		kind, text = kindHost, s.Host+"/"+s.Prefix
 	case s.Tag != "":
 		kind, text = kindTag, s.Tag
 	case s.Prefix != "":
@@ -116,6 +119,8 @@ func parseGenerationKey(b []byte) (registry.Selector, error) {
 		s.Tag = k.Name
 	case b[1] == kindPrefix && k.Name != "":
 		s.Prefix = k.Name
+	case b[1] == kindHost && strings.Index(k.Name, "/") > 0:
+		s.Host, s.Prefix, _ = strings.Cut(k.Name, "/")
 	case b[1] == kindRegistry && k.Registry != "" && k.Name == "":
 	case b[1] == kindAll && k == registry.Key{}:
 		s.All = true

@@ -245,6 +245,9 @@ func selected(s audit.Selector) string {
 	case s.Prefix != "":
 		text = "prefix " + s.Prefix
 	}
+	if s.Host != "" {
+		text += " of " + s.Host
+	}
 	if s.Registry != "" {
 		text += " in " + s.Registry
 	}

@@ -125,6 +125,20 @@ func whatWouldHelp(c client.Confirmation) string {
 		"or remove members that are gone for good with edgecache forget; edgecache status says if a majority is missing"
 }
 
+// mostCovered is how many URLs the result names. With --output json it has all.
+const mostCovered = 5
+
+func coveredText(list []registry.CoveredURLs) string {
+	var texts []string
+	for _, c := range list[:min(len(list), mostCovered)] {
+		texts = append(texts, c.Host+cmp.Or(c.URL, c.Prefix+"*")+" in "+c.Registry)
+	}
+	if more := len(list) - mostCovered; more > 0 {
+		texts = append(texts, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(texts, ", ")
+}
+
 // printConfirmation prints who has confirmed. unawaited says that there may be members which c does not count.
 func printConfirmation(g *cli.Globals, c client.Confirmation, unawaited bool) error {
 	var unconfirmed error
@@ -141,6 +155,9 @@ func printConfirmation(g *cli.Globals, c client.Confirmation, unawaited bool) er
 			line = c.ID + " is on this leaf's disk, and goes on to the members"
 		} else if unawaited {
 			line = fmt.Sprintf("%s confirmed by this node in %s, and goes on to the other members", c.ID, term.Milliseconds(c.ElapsedMS))
+		}
+		if len(c.Covered) > 0 {
+			line += "; covered " + coveredText(c.Covered)
 		}
 		if c.Matched != nil {
 			line += fmt.Sprintf("; matched %d in this node's memory", *c.Matched)

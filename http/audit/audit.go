@@ -85,13 +85,14 @@ type Selector struct {
 	Prefix   string `json:"prefix,omitempty"`
 	Registry string `json:"registry,omitempty"`
 	All      bool   `json:"all,omitempty"`
+	Host     string `json:"host,omitempty"`
 }
 
 // Selectors converts selectors.
 func Selectors(list []registry.Selector) []Selector {
 	out := make([]Selector, len(list))
 	for i, s := range list {
-		out[i] = Selector{mirror.Shown(s.Key.Name), s.Tag, mirror.Shown(s.Prefix), s.Key.Registry, s.All}
+		out[i] = Selector{mirror.Shown(s.Key.Name), s.Tag, mirror.Shown(s.Prefix), s.Key.Registry, s.All, s.Host}
 	}
 	return out
 }

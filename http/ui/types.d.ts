@@ -137,8 +137,10 @@ export interface Readers { readers: Reader[]; complete: boolean; elapsed_ms: num
 
 export interface Confirmation {
   id: string; members: number; confirmed: string[]; fenced: string[]; pending: string[]; elapsed_ms: number;
-  matched?: number; hint?: Hint; advice?: string; refused?: string;
+  matched?: number; hint?: Hint; advice?: string; refused?: string; covered?: Covered[];
 }
+
+export interface Covered { registry: string; host?: string; url?: string; prefix?: string }
 
 export interface Hint { text: string; instead?: { name?: string; url?: string; prefix?: string; registry?: string; all?: boolean } }
 
@@ -149,7 +151,7 @@ export interface Report {
 
 /** What may have changed, from the watch with view=names. */
 export interface Notice {
-  name?: string; url?: string; prefix?: string; tag?: string; registry?: string; mode?: string; index?: number;
+  name?: string; url?: string; prefix?: string; host?: string; tag?: string; registry?: string; mode?: string; index?: number;
   by?: { node?: string; id?: string; cause?: string };
 }
 

@@ -276,6 +276,9 @@ func (k *call) put(o *order, body *web.Body, asOf registry.Position) (whyNot str
 	case !k.stillHas(inputs):
 		return "a response that the handler has fetched has changed or been invalidated meanwhile", nil
 	}
+	if host := k.setup.HostOfRequest(k.asker.fields); host == mirror.HostName(o.cached.host) { // a key of another host may be shared by all
+		mirror.TagHost(rec, host)
+	}
 	k.setup.cache.Put(rec, asOf)
 	return "", nil
 }

@@ -159,6 +159,9 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	}
 	revoked := f.request.Private && !isOfSecondHost(resp) && s.options.Revokes(f.request.Target, resp.StatusCode, resp.Header)
 	rec, err := f.answer(ctx, resp)
+	if rec != nil && mirror.Status(rec) != 0 {
+		mirror.TagHost(rec, s.options.HostOfRequest(f.ticket.Fields()))
+	}
 	if rec != nil && f.request.Private {
 		rec = mirror.WithCredential(rec, s.options.CredentialTag(f.ticket.Fields()), revoked)
 	}

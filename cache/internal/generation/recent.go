@@ -42,6 +42,7 @@ func (r *Recent) Add(position registry.Position, inv *registry.Invalidation, now
 	for _, s := range inv.Selectors[max(len(inv.Selectors)-maxRecent, 0):] {
 		s.Key.Registry, s.Key.Name = strings.Clone(s.Key.Registry), strings.Clone(s.Key.Name) // they may alias a request
 		s.Tag, s.Prefix = strings.Clone(s.Tag), strings.Clone(s.Prefix)
+		s.Host = strings.Clone(s.Host)
 		if len(r.ring) < maxRecent {
 			r.ring = append(r.ring, Event{})
 		}

@@ -18,6 +18,9 @@
 package generation
 
 import (
+	"slices"
+	"unsafe"
+
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -30,7 +33,8 @@ const (
 
 // A scope is a tag, a prefix or, without a text, all names. It applies to one
 // registry or, without a registry, to all of them.
-type scope struct{ registry, text string }
+// Only a prefix can have a host, and its text may then be empty.
+type scope struct{ registry, text, host string }
 
 // A Table has the generation of each selector. Selectors of a tag, a prefix, a
 // registry or everything are called wide.
@@ -47,6 +51,7 @@ type Table struct {
 	tags, prefixes, whole map[scope]*registry.Generation
 	prefixLengths         map[int]int                    // how many prefixes there are of each length
 	hashedLengths         map[int]int                    // the same for those that are compared with [mirror.AppendHashedURL]
+	hosts                 map[scope][]string             // by a prefix without a host: those with which it is in prefixes
 	anyTag                map[string]registry.Generation // of all tags together, by registry
 
 	appendNormal     func(dst []byte, k registry.Key) []byte
@@ -62,6 +67,7 @@ func NewTable(position registry.Position, appendNormal func(dst []byte, k regist
 		keys: newKeyGenerations(),
 		tags: map[scope]*registry.Generation{}, prefixes: map[scope]*registry.Generation{}, whole: map[scope]*registry.Generation{},
 		prefixLengths: map[int]int{}, hashedLengths: map[int]int{}, anyTag: map[string]registry.Generation{},
+		hosts: map[scope][]string{},
 	}
 }
 
@@ -98,10 +104,11 @@ func (t *Table) RaiseWide(s registry.Selector, m registry.Mode, position registr
 			all.Raise(m, position)
 			t.anyTag[at.registry] = all
 		}
-	case s.Prefix != "":
-		table, at.text = t.prefixes, s.Prefix
+	case s.Prefix != "" || s.Host != "":
+		table = t.prefixes
+		at.text, at.host = s.Prefix, s.Host
 		if t.prefixes[at] == nil {
-			t.countPrefix(s.Prefix, 1)
+			t.indexPrefix(at)
 		}
 	}
 	gen := table[at]
@@ -110,6 +117,24 @@ func (t *Table) RaiseWide(s registry.Selector, m registry.Mode, position registr
 		table[at] = gen
 	}
 	gen.Raise(m, position)
+}
+
+// indexPrefix lets [Table.eachPrefix] find a new prefix.
+func (t *Table) indexPrefix(at scope) {
+	t.countPrefix(at.text, 1)
+	if at.host != "" {
+		prefix := scope{registry: at.registry, text: at.text}
+		t.hosts[prefix] = append(t.hosts[prefix], at.host)
+	}
+}
+
+func (t *Table) unindexPrefix(at scope) {
+	t.countPrefix(at.text, -1)
+	prefix := scope{registry: at.registry, text: at.text}
+	t.hosts[prefix] = slices.DeleteFunc(t.hosts[prefix], func(host string) bool { return host == at.host })
+	if len(t.hosts[prefix]) == 0 {
+		delete(t.hosts, prefix)
+	}
 }
 
 func (t *Table) countPrefix(prefix string, more int) {
@@ -132,11 +157,11 @@ func (t *Table) ModeSince(k registry.Key, tags []string, asOf registry.Position)
 	m := max(modeSince(t.whole[scope{}], asOf), modeSince(t.whole[scope{registry: k.Registry}], asOf), modeSince(t.keys.get(k), asOf))
 	if len(t.tags) > 0 {
 		for _, tag := range tags {
-			m = max(m, modeSince(t.tags[scope{"", tag}], asOf), modeSince(t.tags[scope{k.Registry, tag}], asOf))
+			m = max(m, modeSince(t.tags[scope{text: tag}], asOf), modeSince(t.tags[scope{registry: k.Registry, text: tag}], asOf))
 		}
-		m = max(m, modeSince(t.tags[scope{k.Registry, mirror.NameTag(k.Name)}], asOf))
+		m = max(m, modeSince(t.tags[scope{registry: k.Registry, text: mirror.NameTag(k.Name)}], asOf))
 	}
-	t.eachPrefix(k, func(gen *registry.Generation) { m = max(m, gen.ModeSince(asOf)) })
+	t.eachPrefix(k, tags, func(gen *registry.Generation) { m = max(m, gen.ModeSince(asOf)) })
 	return m
 }
 
@@ -167,8 +192,8 @@ func modeSince(gen *registry.Generation, asOf registry.Position) registry.Mode {
 	return gen.ModeSince(asOf)
 }
 
-// eachPrefix calls visit with the generations of the prefixes that cover a key.
-func (t *Table) eachPrefix(k registry.Key, visit func(*registry.Generation)) {
+// eachPrefix calls visit with the generations of the prefixes that cover a record with this key and these tags.
+func (t *Table) eachPrefix(k registry.Key, tags []string, visit func(*registry.Generation)) {
 	if len(t.prefixLengths) == 0 {
 		return
 	}
@@ -177,14 +202,10 @@ func (t *Table) eachPrefix(k registry.Key, visit func(*registry.Generation)) {
 	for n := range t.prefixLengths {
 		for _, in := range [...]string{"", k.Registry} {
 			if n <= len(k.Name) {
-				if gen := t.prefixes[scope{in, k.Name[:n]}]; gen != nil {
-					visit(gen)
-				}
+				t.eachHost(in, k.Name[:n], tags, visit)
 			}
 			if differs && n <= len(t.normal) {
-				if gen := t.prefixes[scope{in, string(t.normal[:n])}]; gen != nil {
-					visit(gen)
-				}
+				t.eachHost(in, asString(t.normal[:n]), tags, visit)
 			}
 		}
 	}
@@ -195,12 +216,26 @@ func (t *Table) eachPrefix(k registry.Key, visit func(*registry.Generation)) {
 	t.normal = mirror.AppendHashedURL(t.normal, t.normal)
 	for n := range t.hashedLengths {
 		if end+n <= len(t.normal) {
-			if gen := t.prefixes[scope{k.Registry, string(t.normal[end : end+n])}]; gen != nil {
-				visit(gen)
-			}
+			t.eachHost(k.Registry, asString(t.normal[end:end+n]), tags, visit)
 		}
 	}
 }
+
+// eachHost calls visit with the generation of a prefix for all hosts, and with those for the hosts that a record may be of.
+func (t *Table) eachHost(registryName, prefix string, tags []string, visit func(*registry.Generation)) {
+	at := scope{registry: registryName, text: prefix}
+	if gen := t.prefixes[at]; gen != nil {
+		visit(gen)
+	}
+	for _, host := range t.hosts[at] {
+		if registry.MayBeOfHost(tags, host) {
+			visit(t.prefixes[scope{registryName, prefix, host}])
+		}
+	}
+}
+
+// asString spares a hit the allocation of a text that is only looked up.
+func asString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // WorstModeSince is like ModeSince, but also counts the generations that were
 // forgotten. So it is the mode that a fetch that began at asOf must be given.
@@ -259,7 +294,7 @@ func (t *Table) CopyWide(upTo registry.Position) *Table {
 		if gen.Newest() <= upTo {
 			copied := *gen
 			old.prefixes[at] = &copied
-			old.countPrefix(at.text, 1)
+			old.indexPrefix(at)
 		}
 	}
 	return old
@@ -271,7 +306,7 @@ func (t *Table) WideSelectors() (list []registry.Selector) {
 		list = append(list, registry.Selector{Key: registry.Key{Registry: at.registry}, Tag: at.text})
 	}
 	for at := range t.prefixes {
-		list = append(list, registry.Selector{Key: registry.Key{Registry: at.registry}, Prefix: at.text})
+		list = append(list, registry.Selector{Key: registry.Key{Registry: at.registry}, Prefix: at.text, Host: at.host})
 	}
 	return list
 }
@@ -285,11 +320,11 @@ func (t *Table) WideGeneration(k registry.Key, tags []string) (marks registry.Ge
 		}
 	}
 	for _, tag := range tags {
-		add(t.tags[scope{"", tag}])
-		add(t.tags[scope{k.Registry, tag}])
+		add(t.tags[scope{text: tag}])
+		add(t.tags[scope{registry: k.Registry, text: tag}])
 	}
-	add(t.tags[scope{k.Registry, mirror.NameTag(k.Name)}])
-	t.eachPrefix(k, add)
+	add(t.tags[scope{registry: k.Registry, text: mirror.NameTag(k.Name)}])
+	t.eachPrefix(k, tags, add)
 	return marks
 }
 
@@ -315,7 +350,7 @@ func (t *Table) forgetWide(upTo registry.Position) registry.Generation {
 		if gen.Newest() <= upTo {
 			delete(t.prefixes, at)
 			forgotten.Merge(*gen)
-			t.countPrefix(at.text, -1)
+			t.unindexPrefix(at)
 		}
 	}
 	raised := forgotten.Lifted(t.Next())

@@ -203,6 +203,7 @@ func PageOf(r protocol.Record) Page {
 		selectors = inv.Selectors
 	}
 	for _, s := range selectors {
+		s.Host = "" // the binary form has one sequence for each selector, and none for the mark of a host
 		p.Lines = append(p.Lines, Line{s, r.ID.Seq})
 	}
 	return p

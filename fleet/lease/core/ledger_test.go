@@ -117,3 +117,20 @@ func TestOnlyTheModeAtTheEndOfAWelcomeCounts(t *testing.T) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
+
+// A parent of release 0.9 sorts its lines, so the mark of a host may follow a URL that was invalidated for all hosts.
+func TestNoLineOfALedgerIsNarrowedToAHost(t *testing.T) {
+	prefix := func(text string) registry.Selector {
+		return registry.Selector{Key: registry.Key{Registry: "site"}, Prefix: text}
+	}
+	ofOneHost := prefix("news#")
+	ofOneHost.Host = "a.example"
+	older := core.PageOf(hard(1, 1, prefix("about#"))[0])
+	older.Lines = append(older.Lines, core.Line{Selector: prefix(" #host=a.example"), Seq: 1}, core.Line{Selector: prefix(" #host=b.example"), Seq: 1})
+	ledger := core.Ledger{older, core.PageOf(hard(2, 1, ofOneHost)[0])}
+	ledger[0].Missed, ledger[1].Missed = 1, 1
+	got, err := core.ParseLedger(core.AppendLedger(nil, ledger))
+	if err != nil || !slices.Equal(got.Missed(), []registry.Selector{prefix("about#"), prefix("news#")}) {
+		t.Errorf("%+v, %v", got, err)
+	}
+}

@@ -65,7 +65,14 @@ func (d *decoder) lines() (list []Line) {
 	seq := uint64(0)
 	for _, s := range inv.Selectors {
 		seq += d.upto(mostSeq - seq)
-		list = append(list, Line{s, seq})
+		// Release 0.9 keeps the mark of a host as a line of its own, which says nothing about the line before it.
+		if s.Host != "" {
+			s.Host = ""
+			seq += d.upto(mostSeq - seq)
+		}
+		if !s.IsHostMark() {
+			list = append(list, Line{s, seq})
+		}
 	}
 	return list
 }

@@ -32,7 +32,7 @@ function author({ by }) {
 
 /** @type {import("./parts.js").Column<Change>[]} */
 const columns = [
-  { title: "What", cell: what },
+  { title: "What", cell: (c) => html`${what(c)}${c.host && html` <small>only for <${Name}>${c.host}<//></small>`}` },
   { title: "Event", cell: (c) => !c.lost && (c.mode ? html`<${State} mood="warn">invalidated (${c.mode})<//>` : html`<${State} mood="good">changed<//>`) },
   { title: "Registry", cell: (c) => !c.lost && (c.registry ? html`<${Name}>${c.registry}<//>` : html`<span class="idle">any</span>`) },
   { title: "By", wide: true, cell: author },

@@ -6,7 +6,7 @@ import { link, state, update } from "./state.js";
 import { ask } from "./node.js";
 import { clock, count, duration, plural } from "./text.js";
 
-/** @import { Confirmation, Hint, Report, Selection } from "../types" */
+/** @import { Confirmation, Covered, Hint, Report, Selection } from "../types" */
 
 /**
  * @typedef {object} Order what the user asked for
@@ -98,6 +98,10 @@ function Nodes({ confirmation, matched }) {
     ${matched !== undefined && html`<p class=${matched ? "" : "warn"}>It has matched ${matched ? plural(matched, "entry", "entries") : "nothing"} in this node's memory.</p>`}`;
 }
 
+/** What the node has made of the URLs. @param {{covered: Covered[]}} props */
+const Scope = ({ covered }) => html`<p>It has covered:</p><ul>${covered.map(({ registry, host, url, prefix }) => html`<li>
+  ${url ? "" : "all that begins with "}<${Name}>${url ?? prefix}<//> of ${host ? html`<${Name}>${host}<//>` : "every host"} in <${Name}>${registry}<//></li>`)}</ul>`;
+
 /** The node's hint, with a link that fills in the form. @param {{hint: Hint}} props */
 function Suggestion({ hint: { text, instead } }) {
   const { name, url, prefix, registry = "", all } = instead ?? {};
@@ -122,6 +126,7 @@ export const Orders = ({ here }) => html`<div class="orders" role="status">
   ${state.orders.filter((o) => !here || o.place === state.place.href).map((o) => html`<article key=${o.key}>
     <h3>${o.verb}: <${Name}>${o.what}<//> <small>${clock(o.at)}</small></h3>
     ${o.confirmation && html`<${Nodes} confirmation=${o.confirmation} matched=${o.first?.matched} />`}
+    ${o.first?.covered && html`<${Scope} covered=${o.first.covered} />`}
     ${o.first?.hint && html`<${Suggestion} hint=${o.first.hint} />`}
     ${o.report && html`<${Results} report=${o.report} />`}
     ${o.problem ? html`<${Alert}><${Name}>${o.problem}<//><//>` : !o.confirmation && !o.report && html`<p>…</p>`}
@@ -153,6 +158,12 @@ function selection(by, text, registry) {
   return [{ all: true }, "everything"];
 }
 
+/** Reports whether a choice may cover all of a registry or of a host. @param {string} by @param {string} text */
+function isWhole(by, text) {
+  const target = text.replace(/^https?:\/\/[^/?#]*\/?/i, "/");
+  return by === "all" || by === "registry" || (by === "prefix" && target === "/") || ((by === "prefix" || by === "url") && target === "/*");
+}
+
 /** The form for any invalidation. */
 export class Invalidate extends Component {
   constructor() {
@@ -168,7 +179,7 @@ export class Invalidate extends Component {
     const { by, text, registry, mode } = this.state;
     const [selected, what] = selection(by, text, registry);
     const button = event.submitter?.getAttribute("value");
-    const asks = button === "invalidate" && (by === "all" || by === "registry" || mode === "hard");
+    const asks = button === "invalidate" && (isWhole(by, text) || mode === "hard");
     this.setState({ asks });
     if (button === "refresh") refresh(selected, what);
     else if (!asks) invalidate(selected, what, mode);
