@@ -105,7 +105,6 @@ func MayBeHashedURL(prefix string) bool {
 }
 
 // WithHashedURLs returns selectors that have digests in place of each whole URL, and of each path with any query.
-// Nodes of 0.8 do not understand them.
 func WithHashedURLs(selectors []registry.Selector) (list []registry.Selector) {
 	add := func(s registry.Selector) {
 		if !slices.Contains(list, s) {
