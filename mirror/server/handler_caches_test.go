@@ -263,3 +263,19 @@ func TestACheckOfTheTokenLetsAPutUnderTheUsersKeyBeStored(t *testing.T) {
 		}
 	}
 }
+
+func TestAWriteEndsWhatAHandlerHasPutUnderAPathThatPasses(t *testing.T) {
+	puts := remembers(forAnHour)
+	reads := puts.run
+	puts.run = func(g guest) *web.Response {
+		if g.Method() == http.MethodPost {
+			return g.send(web.Request{Method: http.MethodPost, URL: g.URL(), Inherits: true})
+		}
+		return reads(g)
+	}
+	n := start(t, echoesPath, puts.on("api"), func(c *config) { c.mirror.Rules = []mirror.Rule{{Path: "*", Pass: true}} })
+	n.expectText("old", "GET /a", "X-Text: old")
+	n.expectText("old", "GET /a", "X-Text: new")
+	n.expect(200, "POST /a")
+	n.expectText("new", "GET /a", "X-Text: new")
+}

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"net/http"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -42,4 +43,28 @@ func TestACallThatAPurgeOvertakesLeavesNoVerdict(t *testing.T) {
 	once.Store(n)
 	n.expect(200, "GET /a")
 	n.expect(401, "GET /a")
+}
+
+func TestAnInvalidationOfOneHostEndsOnlyThatHostsResultsAndPuts(t *testing.T) {
+	fetches := cacheable(func(g guest) *web.Response {
+		return g.send(web.Request{Method: http.MethodGet, URL: g.URL(), Inherits: true})
+	})
+	for name, s := range map[string]*script{"a fetch": fetches, "a put": remembers(forAnHour)} {
+		n := start(t, echoesPath, s.on("api"), func(c *config) {
+			c.mirror.PreserveHost = true
+			c.mirror.ServerNames = []string{"a.example", "b.example"}
+		})
+		read := func(host string) reply {
+			return n.dial().send("GET /a HTTP/1.1\r\nHost: " + host + "\r\n\r\n").reply("GET")
+		}
+		for range 3 {
+			read("a.example")
+			read("b.example")
+		}
+		ofOne := registry.Selector{Key: registry.Key{Registry: "api"}, Prefix: "a#", Host: "a.example"}
+		n.cache.Apply(&registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{ofOne}})
+		if own, other := read("a.example"), read("b.example"); own.hit() || !other.hit() {
+			t.Errorf("with %s:\n%s\n%s", name, own, other)
+		}
+	}
 }
