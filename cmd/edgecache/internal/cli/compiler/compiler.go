@@ -72,8 +72,9 @@ type limits struct {
 	cpu    time.Duration
 }
 
-// outOfMemory matches the last words of a Go program that the kernel has refused memory.
-var outOfMemory = regexp.MustCompile(`out of memory|cannot allocate memory|pthread_create failed`)
+// outOfMemory matches the last words of a Go program that the kernel has refused memory. The garbage
+// collector of Go 1.26 does not check the memory for its queues, and crashes there.
+var outOfMemory = regexp.MustCompile(`out of memory|cannot allocate memory|pthread_create failed|runtime\.\(\*spanQueue\)\.`)
 
 func (l limits) compile(module []byte, cacheDir string, pages uint32) (Cost, error) {
 	self, err := executable()
