@@ -1,12 +1,14 @@
 package mirror
 
 import (
-	"hash/maphash"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"github.com/edgecache/edgecache/internal/base/seeded"
 )
 
 // JSONLinks replaces the links in JSON on its way to a client, and restores them in a write of any [Syntax]. It is safe for concurrent use.
@@ -18,7 +20,7 @@ type JSONLinks struct {
 	ownPath string // by which a request may name this mirror
 	usual   int    // which of links the origin writes for itself, or [asWritten]
 
-	seed maphash.Seed
+	hasher seeded.Hasher
 	// unusual has the hash of a link's place, whose low bits say what the origin had there. A new one may displace another.
 	unusual [1 << 12]atomic.Uint64
 
@@ -37,7 +39,7 @@ const mirrorsPath = "/_mirrors"
 
 // NewJSONLinks returns one for [Options.Links].
 func (o *Options) NewJSONLinks() *JSONLinks {
-	j := &JSONLinks{links: o.Links(), ownPath: mirrorsPath + "/" + o.Name, seed: maphash.MakeSeed()}
+	j := &JSONLinks{links: o.Links(), ownPath: mirrorsPath + "/" + o.Name, hasher: seeded.NewHasher()}
 	host, isConfigured := o.configured("Host")
 	j.usual = slices.IndexFunc(j.links, func(l Link) bool {
 		return l.Path == "" && (!isConfigured || strings.Contains(l.URL+"/", "://"+host+"/"))
@@ -186,15 +188,12 @@ func (j *JSONLinks) cutMirror(text []byte, base string, next decoder) (length in
 
 // placeOf identifies a link by its document, its field and its path on the mirror. Its base URL has length bytes at an offset of text.
 func (j *JSONLinks) placeOf(path string, text []byte, at, length int, below string) uint64 {
-	var h maphash.Hash
-	h.SetSeed(j.seed)
 	rest, isURL := urlInString(text[at+length:])
-	maphash.WriteComparable(&h, isURL) // a text is never replaced, and must not pass for the bare base URL
+	place := strconv.AppendBool(make([]byte, 0, 512), isURL) // a text is never replaced, and must not pass for the bare base URL
 	for _, part := range [...][]byte{[]byte(path), keyBefore(text[max(at-lookBehind, 0):at]), []byte(below), rest} {
-		_, _ = h.Write(part) // a hash does not fail
-		_ = h.WriteByte(0)
+		place = append(append(place, part...), 0)
 	}
-	return h.Sum64() &^ choiceBits
+	return j.hasher.Bytes(place) &^ choiceBits
 }
 
 func (j *JSONLinks) slot(place uint64) *atomic.Uint64 {
