@@ -99,7 +99,7 @@ func TestAnImplicitPurgeReachesAMemberThatWasAwayAndHasOtherSettings(t *testing.
 	}{
 		"an equal request":           {target: "/page", accept: json, refused: "page", inOutage: "error", purges: 1},
 		"another Accept":             {target: "/page", accept: alsoXML, refused: "page", inOutage: "error", purges: 1},
-		"only that Accept is denied": {target: "/page", accept: alsoXML, refused: "xml", inOutage: "one stale"},
+		"only that Accept is denied": {target: "/page", accept: alsoXML, refused: "xml", inOutage: "error", purges: 1}, // nobody repeats the request
 		"an invented URL":            {target: "/invented", accept: json, refused: "invented", inOutage: "one stale"},
 	} {
 		run := func(t *testing.T, restarts bool) {

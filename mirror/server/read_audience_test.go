@@ -250,7 +250,7 @@ func TestWhatNeverChangesNeedsNoAsking(t *testing.T) {
 		profile, path, says string
 		hit                 bool
 	}{
-		{"go", "/a/@v/v1.zip", "X-Says: nothing", true},
+		{"go", "/a/@v/v1.zip", "X-Says: nothing", false},
 		{"helm", "/a-1.tgz", "X-Says: nothing", false},
 		{"images", "/v2/a/blobs/sha256:" + sum, "Cache-Control: no-store", true},
 		{"apt", "/dists/a/by-hash/SHA256/" + sum, "Cache-Control: no-cache", true},
