@@ -218,6 +218,9 @@ func (w *implicitPurge) judge(rec *registry.Record, s registry.Selector) bool {
 		return true
 	}
 	switch effect := w.effectOn(rec); {
+	case effect == variant.Keep && w.variants.request.IsForOtherAddress(rec):
+		w.dropMarker()
+		return false
 	case w.spared[rec.Key], effect == variant.Keep, effect == variant.Prevail:
 		return false
 	case effect == variant.Verify && !w.refuses(rec):
