@@ -33,7 +33,7 @@ http:                 # the data port, which answers lookups and changes nothing
   standard_sockets: false  # on Linux, use the sockets of other systems, which take more time and memory
   drain: 5s           # after SIGTERM, /readyz answers 503 for this long before the node closes
   zones: {}           # live; zones of clients by network: {eu-1a: [10.1.0.0/16]}
-  trusted_proxies: [] # proxies whose X-Forwarded-For the node believes
+  trusted_proxies: [] # live; proxies whose X-Forwarded-For the node believes
   limits:             # live; 0 turns a limit off
     connections: 50000      # open connections; the admin port counts its own
     per_ip: 0               # open connections of one client

@@ -61,7 +61,7 @@ func (p *unlistedProxy) advice(unknown netip.Addr) string {
 		return fmt.Sprintf("%s is in http.trusted_proxies, but names its clients without X-Forwarded-For, so they all count as %s; have it set that header", p.address, unknown)
 	}
 	return fmt.Sprintf("%s names clients, and is not in http.trusted_proxies, so the origin takes them all for %s, an address without rights; "+
-		"if it is a proxy that sets X-Forwarded-For itself, add it there or give --trusted-proxy %[1]s, but never for NAT or a TCP balancer", p.address, unknown)
+		"if it is a proxy that sets X-Forwarded-For itself, add it there (beside --origin, with --trusted-proxy %[1]s), but never for NAT or a TCP balancer", p.address, unknown)
 }
 
 // noteAudience takes a response that was fetched for this request, and stored.
