@@ -175,6 +175,7 @@
 //	upstream_warm.go       which names it keeps without a client
 //	upstream_mirror.go     what differs for a mirror
 //	upstream_former.go     whether its stored records are of another configuration
+//	upstream_login.go      ends the records that only its former login could read
 //	upstream_leaf.go       what a leaf inherits of it and may see
 //
 // Lookups:
@@ -219,6 +220,7 @@
 //	disk_load.go           the start; lists; how long entries stay
 //	disk_ghosts.go         whether an evicted entry comes back fresh; read it before you change entries in memory
 //	disk_timeline.go       keeps the timelines through a restart
+//	disk_login.go          since when each registry has its login
 //	disk_bodies.go         the files of responses
 //
 // Other nodes:
@@ -244,7 +246,7 @@
 //
 // Operators:
 //
-//	inspect.go             registries, entries and counters
+//	inspect*.go            registries, entries and counters
 //	explanation.go         why an entry is fresh or stale
 //	coverage.go            what an outage would leave, for package coverage
 //

@@ -53,6 +53,8 @@
 // # What must stay true
 //
 //   - An outage may make an answer old, but never changes who gets it.
+//   - The node repeats no client's request under another address. Only the stranger of a web site asks for nobody.
+//   - The origin takes no client for somebody more trusted.
 //   - A suspect response, such as a maintenance page with status 200, replaces no content.
 //   - Names are on disk and on the wire, so a request keeps its name from one release to the next.
 //   - A profile is only a file of settings in node/config/profiles. No code knows one by name.
@@ -86,10 +88,11 @@
 //	domains.go, sites.go, hosts.go, service.go  domains, base URLs, second hosts, service:// origins
 //	fallback_timeout.go, errorpage.go           the wait before a stale copy is served; the error page
 //	audience.go, website.go, ticket.go          who may get a response; web sites; private results
+//	address.go                                  the headers that name a client; the addresses without rights
 //	stranger*.go, command*.go                   the public copy of a page; commands between nodes
 //	logins.go, refusal*.go, revocation.go       the node's login; 401 and 403; revoked credentials
 //	secret.go, provenance.go                    digests in place of secrets; a record's origin and settings
-//	selector.go, pending.go, witness.go         what a write invalidates, also after a crash or on a leaf
+//	selector*.go, pending.go, witness.go        what a write invalidates, also after a crash or on a leaf
 //	purge*.go, implicit_purge*.go               PURGE and BAN; content that the origin no longer gives
 //	index*.go, replacer*.go, links_json.go      rewriting links in package indexes and JSON
 //	base_url.go, syntax.go                      equal spellings of a base URL; the links in the body of a write

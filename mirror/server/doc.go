@@ -46,7 +46,7 @@
 //	request*.go                        parses the request line and headers; Host
 //	route*.go                          chooses the mirror for a request
 //	handle.go                          admits a request and chooses its way; start here
-//	name.go, headers.go, forwarded.go  the cache key; headers that defeat it; X-Forwarded-For
+//	name.go, headers.go, forwarded.go  the cache key; headers that defeat it; who the client is
 //	read*.go, content.go               looks a read up, also with cookies, gzip or a body
 //	stored*.go, sendfile_*.go          sends a hit, from memory or a file
 //	condition.go, range*.go            conditional requests (304) and Range (206)
