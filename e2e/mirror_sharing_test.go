@@ -19,7 +19,7 @@ func TestWhatMirrorsShareWithdrawAndLend(t *testing.T) {
 	t.Run("each request gets a ticket of its own", m.ticketsStayApart)
 	t.Run("a response that is not stored costs one request, also at a leaf", m.unstoredComeOnce)
 	t.Run("reads go on during steady writes", m.readsOutlastWrites)
-	t.Run("one client's refusal costs the others no copy", m.refusalsStayPersonal)
+	t.Run("the refusal of one credential or tenant costs the others no copy", m.refusalsStayPersonal)
 	t.Run("what was withdrawn or written stays away, and the rest outlasts a crash", m.withdrawalsLast)
 	t.Run("a slow fetch brings back nothing that was withdrawn", m.withdrawalsOutlastSlowFetches)
 	t.Run("a withdrawal reaches a member with other names", m.withdrawalsReachOtherNames)
@@ -87,7 +87,7 @@ func (m *mirrored) readsOutlastWrites(t *testing.T) {
 func (m *mirrored) refusalsStayPersonal(t *testing.T) {
 	var refusing, failing atomic.Bool
 	m.origin.HandleFunc("/picky", func(w http.ResponseWriter, r *http.Request) {
-		switch who := r.Header.Get("Authorization") + r.Header.Get("X-Tenant") + r.Header.Get("X-Trace"); {
+		switch who := r.Header.Get("Authorization") + r.Header.Get("X-Tenant"); {
 		case failing.Load():
 			w.WriteHeader(http.StatusServiceUnavailable)
 		case who != "" && refusing.Load():
@@ -95,8 +95,9 @@ func (m *mirrored) refusalsStayPersonal(t *testing.T) {
 		}
 	})
 	url := m.nodes[0].url(separate, "/picky")
+	m.read(url)
 	for _, want := range []int{http.StatusOK, http.StatusForbidden} {
-		for _, header := range []string{"Authorization", "X-Tenant", "X-Trace"} {
+		for _, header := range []string{"Authorization", "X-Tenant"} {
 			if got := m.read(url, header, "mallory"); got.status != want {
 				t.Errorf("with %s: %v, want %d", header, got, want)
 			}

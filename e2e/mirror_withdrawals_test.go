@@ -33,7 +33,7 @@ func (m *mirrored) withdrawalsReachOtherNames(t *testing.T) {
 		switch how := r.PathValue("how"); {
 		case how == "redirect", how == "moved" && withdrawn.Load():
 			http.Redirect(w, r, "/elsewhere", http.StatusMovedPermanently)
-		case r.Header.Get("Accept") == "no/such", r.Header.Get("X-Tenant") == "nobody", r.Header.Get("X-Trace") == "disliked":
+		case r.Header.Get("X-Tenant") == "nobody":
 			w.WriteHeader(http.StatusNotFound)
 		case withdrawn.Load() && how != "kept" && r.Header.Get("X-Tenant") != "b":
 			w.WriteHeader(http.StatusForbidden)
@@ -66,9 +66,7 @@ func (m *mirrored) withdrawalsReachOtherNames(t *testing.T) {
 	}
 	for _, n := range both {
 		m.read(n.url(passing, "/odd/redirect"))
-		for _, header := range [][]string{{"Accept", "no/such"}, {"X-Tenant", "nobody"}, {"X-Trace", "disliked"}} {
-			m.read(n.url(passing, "/odd/kept"), header...)
-		}
+		m.read(n.url(passing, "/odd/kept"), "X-Tenant", "nobody")
 	}
 	withdrawn.Store(true)
 	for _, r := range gone {

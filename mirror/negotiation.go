@@ -29,7 +29,7 @@ type Negotiation struct {
 	anyAgent  bool   // see [Negotiation.TakesOtherAgents]
 	strangers string // the name of the stranger's copy if that may answer too, or ""
 
-	anySelection, anyMethod bool // see [Negotiation.FitOfSibling]
+	anySelection, anyMethod, anyFormat bool // see [Negotiation.FitOfSibling]
 }
 
 // usualNaming is room for the headers that have a part in a name.
@@ -218,7 +218,7 @@ func (n *Negotiation) Fit(rec *registry.Record) variant.Fit {
 		return variant.FitNone
 	case theirs.head && !n.shown.head && !n.anyMethod:
 		return variant.FitNone
-	case !sameAccept && (o.Strict || IsLocal(n.name) || !n.accepts(h, theirs)):
+	case !sameAccept && !n.anyFormat && (o.Strict || IsLocal(n.name) || !n.accepts(h, theirs)):
 		return variant.FitNone
 	case !n.anySelection && !h.Selected(n.ticket.fields): // it is another agent's
 		return variant.FitInOutage
@@ -231,9 +231,11 @@ func (n *Negotiation) Fit(rec *registry.Record) variant.Fit {
 }
 
 // FitOfSibling is Fit for an implicit purge, which also concerns the other languages and methods of a URL, but no other host or tenant.
+// Without a stranger it concerns all formats, since nobody can ask whether the origin only lacks one.
 func (n *Negotiation) FitOfSibling(rec *registry.Record) variant.Fit {
 	wide := *n
 	wide.anySelection, wide.anyMethod = !n.IsForOtherTenant(rec), true
+	wide.anyFormat = !n.HasStranger()
 	return wide.Fit(rec)
 }
 

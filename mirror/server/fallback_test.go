@@ -70,21 +70,20 @@ func TestInAnOutageAnotherAcceptGetsTheNewestCopyOfItsTenant(t *testing.T) {
 	}
 }
 
-func TestAnImplicitPurgeEndsTheCopiesThatItsRequestWouldGet(t *testing.T) {
+func TestAnImplicitPurgeEndsAllFormatsOfItsTenant(t *testing.T) {
 	var gone atomic.Bool
 	n, down := startFailing(t, func(w http.ResponseWriter, r *http.Request) {
-		if gone.Load() || r.Header.Get("Accept") == "image/*" {
+		if gone.Load() {
 			w.WriteHeader(http.StatusForbidden)
 		}
 		answers("hello")(w, r)
 	})
 	own := []string{"Accept: text/plain", "X-Tenant: 1"}
 	n.expect(200, "GET /kept", own...)
-	n.expect(403, "GET /kept", "Accept: image/*", "X-Tenant: 1")
 	n.expect(200, "GET /gone", own...)
 	n.expect(200, "GET /gone", "X-Tenant: 2")
 	gone.Store(true)
-	n.expect(403, "GET /gone", "Accept: text/*", "X-Tenant: 1")
+	n.expect(403, "GET /gone", "Accept: image/*", "X-Tenant: 1")
 	testkit.Until(t, "the copy is purged", func() bool {
 		return n.ask("GET /gone", append(own, "Cache-Control: only-if-cached")...).StatusCode == http.StatusGatewayTimeout
 	})
