@@ -28,12 +28,12 @@ func (f forecast) String() string {
 }
 
 // isWrong also holds for a forecast that is missing, or is made without reads.
-func (f forecast) isWrong(margin int) bool {
+func (f forecast) isWrong() bool {
 	if f.said.reads == 0 || f.got.reads == 0 {
 		return f.said.reads != f.got.reads
 	}
 	surplus := f.got.percent() - f.said.percent()
-	return surplus < -maxForecastError || surplus > float64(maxForecastError+margin)
+	return surplus < -maxForecastError || surplus > maxForecastError
 }
 
 // askForecast adds up what the nodes expect of their reads, and of all names. nginx and old releases say nothing.

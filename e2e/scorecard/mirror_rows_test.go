@@ -5,7 +5,6 @@ package scorecard_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -55,21 +54,10 @@ func apiBudget(unanswered int) budget {
 	return budget{unanswered: unanswered, start: cost{72, 40 * kib}, change: cost{4, 4 * kib}, recovery: cost{5, 4 * kib}}
 }
 
-// addressBudget is for jobs that each have an address of their own. A response without a TTL stays with its address, so
-// each job costs its body, and lacks it in an outage. The forecast's reads have two such responses, and those of the outage one.
-func addressBudget() budget {
-	b := apiBudget(stageJobs)
-	b.start.bytes, b.forecastMargin = b.start.calls*kib, 10
-	return b
-}
-
 func browserRows() (rows []row) {
 	shop := api("public, max-age=3600")
 	for _, b := range balancers {
-		budget := apiBudget(0) // the node trusts no proxy, so it replaces X-Forwarded-For
-		if strings.Contains(strings.Join(b.added, "\n"), "{ip}") {
-			budget = addressBudget()
-		}
+		budget := apiBudget(0) // the node trusts no proxy, so all clients have one address
 		rows = append(rows, row{"browsers, " + b.name, b.quick, users{resources: shop, client: browsers(b.added...)}.play, budget})
 	}
 	anyAddress := users{resources: shop, client: browsers("X-Real-Ip: {ip}"), setting: "forward: [X-Real-Ip]"}

@@ -48,7 +48,6 @@ func line(user, program string, cells ...any) string {
 type budget struct {
 	unanswered                    int // in each stage of the outage
 	start, idle, change, recovery cost
-	forecastMargin                int // the points by which the outage's reads may fare better than the earlier ones
 }
 
 // These limits hold for every row. They are wide, because both counts depend on the machine.
@@ -80,8 +79,8 @@ func (b budget) excesses(s score) (found []string) {
 	limit("bytes of memory", s.memory, maxMemory)
 	limit("bytes written", s.written, maxWritten)
 	for what, f := range map[string]forecast{"reads": s.ofReads, "names": s.ofNames} {
-		if f.isWrong(b.forecastMargin) {
-			found = append(found, fmt.Sprintf("forecast / outage, in %% of the %s: %v, and the budget is %d points", what, f, maxForecastError+b.forecastMargin))
+		if f.isWrong() {
+			found = append(found, fmt.Sprintf("forecast / outage, in %% of the %s: %v, and the budget is %d points", what, f, maxForecastError))
 		}
 	}
 	for f, n := range s.figures {
@@ -99,7 +98,7 @@ func TestEachCountCanLeaveItsBudget(t *testing.T) {
 		t.Errorf("an empty budget finds %d excesses, want 15: %q", len(got), got)
 	}
 	s.fill, s.recovered, s.usage = tally{}, tally{}, usage{maxMemory, maxWritten}
-	if got := (budget{1, one, one, one, one, 0}).excesses(s); got != nil {
+	if got := (budget{1, one, one, one, one}).excesses(s); got != nil {
 		t.Errorf("counts at their limits are excesses: %q", got)
 	}
 }
