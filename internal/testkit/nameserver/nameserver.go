@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/net/dns/dnsmessage"
@@ -22,6 +23,21 @@ type Server struct {
 	questions int
 }
 
+// current has the address of the server that the process asks. nil: the system's.
+var current = divertResolver()
+
+// divertResolver replaces the resolver before any test starts, because each dial reads that variable without a lock.
+func divertResolver() *atomic.Pointer[string] {
+	server, system := new(atomic.Pointer[string]), net.DefaultResolver
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+		if own := server.Load(); own != nil {
+			network, address = "udp", *own
+		}
+		return (&net.Dialer{Resolver: system}).DialContext(ctx, network, address)
+	}}
+	return server
+}
+
 // Start makes a server the resolver of the whole process until the test ends. So the test must not be parallel.
 func Start(t testing.TB, addresses ...string) *Server {
 	t.Helper()
@@ -33,12 +49,9 @@ func Start(t testing.TB, addresses ...string) *Server {
 	s := &Server{addresses: addresses}
 	var serving sync.WaitGroup
 	serving.Go(func() { s.serve(socket) })
-	system := net.DefaultResolver
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return (&net.Dialer{Resolver: system}).DialContext(ctx, "udp", socket.LocalAddr().String())
-	}}
+	former := current.Swap(new(socket.LocalAddr().String()))
 	t.Cleanup(func() {
-		net.DefaultResolver = system
+		current.Store(former)
 		_ = socket.Close() // that only ends serve
 		serving.Wait()
 	})
