@@ -63,6 +63,7 @@ func Command(g *cli.Globals) *cobra.Command {
 	flags.StringVar(&f.role, "role", string(setup.Member), "member, leaf, or parent: a leaf that takes leaves")
 	flags.StringSliceVar(&f.plan.Parents, "parent", nil, "HOST or HOST:PORT that these leaves dial; repeatable (default: the members)")
 	flags.StringVar(&f.plan.Site, "site", "", "a parent of the site that is behind --parent, if that is a load balancer")
+	flags.StringSliceVar(&f.plan.TrustedProxies, "trusted-proxy", nil, "address or network of a load balancer, or of leaves that send requests to the mirrors; repeatable (default: those of the first members)")
 	flags.StringVar(&f.like, "like", "", "take the tokens from this present configuration of a member, and ask no member")
 	flags.IntVar(&f.plan.Port, "port", setup.DefaultPort, "data port; a node also uses the next three")
 	flags.Uint16Var(&f.days, "days", uint16(setup.DefaultValidity/day), "how long the certificates are valid")
@@ -77,7 +78,7 @@ func (f *initFlags) checkUsage(cmd *cobra.Command, hosts []string) error {
 	if !f.renew && len(hosts) == 0 {
 		return errors.New("a HOST expected for each node, or with --role leaf a name for the folder")
 	}
-	for _, flag := range []string{"role", "parent", "site", "port", "like"} {
+	for _, flag := range []string{"role", "parent", "site", "port", "like", "trusted-proxy"} {
 		if f.renew && cmd.Flags().Changed(flag) {
 			return fmt.Errorf("--renew keeps the keys and hosts of certificates, so it takes no --%s", flag)
 		}

@@ -31,7 +31,7 @@ const nodeSection = `node:
 const serverSections = `
 http:
   listen: %[1]q
-  tls: {cert: ./node.pem, key: ./node.key}
+  tls: {cert: ./node.pem, key: ./node.key}%[6]s
   without_tokens: closed
   tokens: # "edgecache token new" makes more%[4]s
 
@@ -83,18 +83,22 @@ leaves:
   tokens: [leaf]
 `
 
-func serverConfig(h host, tokens Tokens) string {
+func serverConfig(h host, tokens Tokens, proxies []string) string {
+	trusted := ""
+	if len(proxies) > 0 {
+		trusted = "\n  trusted_proxies: " + list(proxies)
+	}
 	return fmt.Sprintf(nodeSection, fmt.Sprintf("  name: %q\n", h.name())) + fmt.Sprintf(serverSections,
-		h.listen(dataPort), h.listen(adminPort), h.at(adminPort), entries(tokens.HTTP), entries(tokens.Admin))
+		h.listen(dataPort), h.listen(adminPort), h.at(adminPort), entries(tokens.HTTP), entries(tokens.Admin), trusted)
 }
 
-func (o *operator) memberConfig(h host, expect int, tokens Tokens) string {
-	return serverConfig(h, tokens) +
+func (o *operator) memberConfig(h host, expect int, tokens Tokens, proxies []string) string {
+	return serverConfig(h, tokens, proxies) +
 		fmt.Sprintf(memberSections, h.listen(peerPort), h.listen(gossipPort), h.at(peerPort), list(o.join), expect, list(tokens.Leaves))
 }
 
-func parentConfig(h host, tokens Tokens, above uplink) string {
-	return serverConfig(h, tokens) + above.section() + fmt.Sprintf(leavesSection, h.listen(peerPort))
+func parentConfig(h host, tokens Tokens, proxies []string, above uplink) string {
+	return serverConfig(h, tokens, proxies) + above.section() + fmt.Sprintf(leavesSection, h.listen(peerPort))
 }
 
 // leafConfig names no node, so that many machines can have the same file. The

@@ -31,6 +31,7 @@ const (
 	adminToken       = "admin.token"
 	leafToken        = "leaf.token"
 	joinFile         = "join.txt"
+	proxiesFile      = "proxies.txt" // only if the first members trust any
 )
 
 // An operator is the content of the operator's folder.
@@ -39,11 +40,12 @@ type operator struct {
 	root, members *authority
 	tokens        map[string]string // by file
 	join          []string          // host:port of the members that later nodes dial
+	proxies       []string          // http.trusted_proxies of later members
 	joinChanged   bool              // the members have told of others than the file has
 }
 
 // newOperator makes the authorities and secrets of a new cluster.
-func newOperator(founders []host, shared Files) (*operator, error) {
+func newOperator(founders []host, shared Files, proxies []string) (*operator, error) {
 	var join []string
 	for _, h := range founders {
 		join = append(join, h.at(peerPort))
@@ -51,6 +53,9 @@ func newOperator(founders []host, shared Files) (*operator, error) {
 	f := Files{joinFile: joinList(join)}
 	for _, name := range []string{clusterKeyFile, adminToken, ClientToken, leafToken} {
 		f[name] = []byte(NewSecret() + "\n")
+	}
+	if len(proxies) > 0 {
+		f[proxiesFile] = []byte("# Later members get these as http.trusted_proxies.\n" + strings.Join(proxies, "\n") + "\n")
 	}
 	for name, content := range shared {
 		f[filepath.Join(SharedFolder, name)] = content
@@ -85,6 +90,11 @@ func readOperator(dir string) (*operator, error) {
 			return nil, fmt.Errorf("%w; restore the file from your backup", err)
 		}
 	}
+	proxies, err := textfile.Read(filepath.Join(folder, proxiesFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	f[proxiesFile] = proxies
 	o, err := parseOperator(f)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", folder, err)
@@ -105,15 +115,21 @@ func parseOperator(f Files) (o *operator, err error) {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	for _, line := range textfile.Lines(f[joinFile]) {
-		if !strings.HasPrefix(line.Text, "#") {
-			o.join = append(o.join, line.Text)
-		}
-	}
+	o.join, o.proxies = withoutComments(f[joinFile]), withoutComments(f[proxiesFile])
 	if len(o.join) == 0 {
 		return nil, fmt.Errorf("%s: host:port of some members expected, one on each line", joinFile)
 	}
 	return o, nil
+}
+
+// withoutComments returns the other lines of a text.
+func withoutComments(text []byte) (lines []string) {
+	for _, line := range textfile.Lines(text) {
+		if !strings.HasPrefix(line.Text, "#") {
+			lines = append(lines, line.Text)
+		}
+	}
+	return lines
 }
 
 // A Cluster says how the operator reaches the members.

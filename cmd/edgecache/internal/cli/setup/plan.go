@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/model/addresses"
 )
 
 // A Role says what the nodes of a [Plan] are.
@@ -32,6 +34,8 @@ type Plan struct {
 	Site     string   // a parent of the site that is behind Parents; "": they tell
 	Port     int      // the data port
 	Validity time.Duration
+	// TrustedProxies are the balancers and leaves that may name a client. Without any, later members get those of the first.
+	TrustedProxies []string
 	// Shared goes into every folder. Its ConfigFile follows the sections in
 	// OwnSections, and must have none of them.
 	Shared Files
@@ -85,7 +89,7 @@ func (p Plan) Write(dir string) (*Result, error) {
 	r, folders := &Result{End: time.Now().Add(p.Validity)}, map[string]Files{}
 	o, err := readOperator(dir)
 	if r.Founded = errors.Is(err, errNoCluster) && p.Role == Member; r.Founded {
-		o, err = newOperator(hosts, p.Shared)
+		o, err = newOperator(hosts, p.Shared, p.TrustedProxies)
 	}
 	if err != nil {
 		return nil, err
@@ -155,10 +159,17 @@ func (p Plan) validate(hosts []host) error {
 		errs = append(errs, fmt.Errorf("--role %s: member, leaf or parent expected", p.Role))
 	case p.Site != "" && len(p.Parents) == 0:
 		errs = append(errs, errors.New("--site says who is behind --parent, so it needs that flag"))
+	case p.Role == Leaf && len(p.TrustedProxies) > 0:
+		errs = append(errs, errors.New("--trusted-proxy is for members and parents; for leaves, add http.trusted_proxies to the file that init writes"))
 	case p.Role == Member && len(p.Parents) > 0:
 		errs = append(errs, errors.New("a member has no --parent; --role leaf or --role parent expected"))
 	case p.Role == Member && slices.ContainsFunc(hosts, func(h host) bool { return h.isLoopback() != hosts[0].isLoopback() }):
 		errs = append(errs, errors.New("other machines cannot reach a member on the loopback; give loopback addresses for all hosts, or for none"))
+	}
+	for _, network := range p.TrustedProxies {
+		if _, err := addresses.ParseNetwork(network); err != nil {
+			errs = append(errs, fmt.Errorf("--trusted-proxy %q: an address or a network like 10.1.0.0/16 expected", network))
+		}
 	}
 	if p.Port < 1 || p.Port+gossipPort > 65535 {
 		errs = append(errs, fmt.Errorf("--port %d: 1 to %d expected", p.Port, 65535-gossipPort))
@@ -199,13 +210,17 @@ func (p Plan) filesOf(o *operator, h host, all []string, s secrets, r *Result) (
 		}
 		common = siteName(all)
 		admin := NewSecret() // that of the members would let a stolen parent rule them
-		f[adminToken], f[leafToken], f[ConfigFile] = []byte(admin+"\n"), []byte(s.above.token+"\n"), []byte(parentConfig(h, parentTokens(s.members, s.below, admin), s.above))
+		f[adminToken], f[leafToken], f[ConfigFile] = []byte(admin+"\n"), []byte(s.above.token+"\n"), []byte(parentConfig(h, parentTokens(s.members, s.below, admin), p.TrustedProxies, s.above))
 	case Member:
 		expect := len(o.join)
 		if !r.Founded {
 			expect = max(expect, 2) // it must never begin a cluster alone
 		}
-		f[ConfigFile] = []byte(o.memberConfig(h, expect, s.members))
+		proxies := p.TrustedProxies
+		if len(proxies) == 0 {
+			proxies = o.proxies
+		}
+		f[ConfigFile] = []byte(o.memberConfig(h, expect, s.members, proxies))
 		for _, name := range []string{membersCAFile, clusterKeyFile, adminToken} {
 			f[name] = o.files[name]
 		}

@@ -168,6 +168,24 @@ func TestEachNodeAcceptsOnlyTheTokensThatAreMeantForIt(t *testing.T) {
 	}
 }
 
+func TestLaterMembersTrustTheProxiesOfTheFirstAndAParentOnlyItsOwn(t *testing.T) {
+	trusting := func(p setup.Plan, proxies ...string) setup.Plan { p.TrustedProxies = proxies; return p }
+	files := contents(t, written(t, trusting(plan(setup.Member, "first"), "10.0.0.1", "10.20.0.0/16"), plan(setup.Member, "later"),
+		trusting(plan(setup.Member, "other"), "10.0.0.2"), plan(setup.Parent, "site"), trusting(plan(setup.Parent, "shop"), "10.30.0.0/24")))
+	for host, want := range map[string]string{
+		"first": `["10.0.0.1", "10.20.0.0/16"]`,
+		"later": `["10.0.0.1", "10.20.0.0/16"]`,
+		"other": `["10.0.0.2"]`,
+		"site":  "",
+		"shop":  `["10.30.0.0/24"]`,
+	} {
+		_, rest, _ := strings.Cut(files[host+"/edgecache.yaml"], "  trusted_proxies: ")
+		if got, _, _ := strings.Cut(rest, "\n"); got != want {
+			t.Errorf("%s trusts %s, want %s", host, got, want)
+		}
+	}
+}
+
 func TestAWrongPlanChangesNothing(t *testing.T) {
 	dir := written(t, plan(setup.Member, "a"))
 	before := contents(t, dir)
@@ -184,6 +202,8 @@ func TestAWrongPlanChangesNothing(t *testing.T) {
 		"or for none":                plan(setup.Member, "b", "127.0.0.2"),
 		"member, leaf or parent":     plan("boss", "b"),
 		"1 to 65532":                 with(plan(setup.Member, "b"), func(p *setup.Plan) { p.Port = 65533 }),
+		`"lb": an address`:           with(plan(setup.Member, "b"), func(p *setup.Plan) { p.TrustedProxies = []string{"lb"} }),
+		"is for members and parents": with(plan(setup.Leaf, "b"), func(p *setup.Plan) { p.TrustedProxies = []string{"10.0.0.1"} }),
 		"has no --parent":            with(plan(setup.Member, "b"), func(p *setup.Plan) { p.Parents = []string{"a"} }),
 		"its own parent":             with(plan(setup.Parent, "b"), func(p *setup.Plan) { p.Parents = []string{"b"} }),
 		"HOST:PORT expected":         with(plan(setup.Leaf, "b"), func(p *setup.Plan) { p.Parents = []string{"a:x"} }),
