@@ -65,7 +65,7 @@ func endReload(g *cli.Globals, r *registry.Rollout, undo bool) error {
 	members := term.Plural(len(r.Nodes)-len(missed), "member")
 	text := "configuration reloaded on " + members
 	if undo {
-		text = "the last reload is undone on " + members + "; put the former files back too, because a restart takes the file"
+		text = undoneText(r, members)
 	} else if unchanged != nil {
 		fmt.Fprintln(g.Stderr, term.Clean("warning: the configuration has not changed on "+strings.Join(unchanged, ", ")+", and differs from the others; if the edit is still on its way, run this command again"))
 	}
@@ -73,6 +73,21 @@ func endReload(g *cli.Globals, r *registry.Rollout, undo bool) error {
 		return err
 	}
 	return &cli.ExitError{Code: cli.ExitUnconfirmed, Err: errors.New(term.Clean("not confirmed by " + strings.Join(missed, ", ") + ": a start or edgecache reload applies the file there"))}
+}
+
+// undoneText ends the output of --undo.
+func undoneText(r *registry.Rollout, members string) string {
+	var kept []string
+	for _, n := range r.Nodes {
+		if n.Kept != "" {
+			kept = append(kept, strings.Split(n.Kept, ", ")...)
+		}
+	}
+	if kept == nil {
+		return "the last reload is undone on " + members + "; put the former files back too, because a restart takes the file"
+	}
+	slices.Sort(kept)
+	return "the last reload is not undone for " + strings.Join(slices.Compact(kept), ", ") + "; to go back there too, put the former files back and reload"
 }
 
 // printReload prints the table once all members have tried their files, and then their steps.

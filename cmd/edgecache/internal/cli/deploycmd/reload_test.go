@@ -37,6 +37,17 @@ func TestAnUndoneReloadSaysWhatAMemberKeeps(t *testing.T) {
 	}
 }
 
+func TestUndoDoesNotCallUndoneWhatMembersKeep(t *testing.T) {
+	var out strings.Builder
+	err := endReload(&cli.Globals{Stdout: &out, Stderr: &out}, &registry.Rollout{Nodes: []registry.RolloutNode{
+		{Name: "a", State: registry.NodeConfirmed, Kept: "registry api, http.tokens"},
+		{Name: "b", State: registry.NodeConfirmed, Kept: "registry api"},
+	}}, true)
+	if got := out.String(); err != nil || !strings.HasPrefix(got, "the last reload is not undone for http.tokens, registry api;") {
+		t.Error(got, err)
+	}
+}
+
 func TestAQuickReloadStillNamesWhoHasSwitchedAndWhoseFileHasWarnings(t *testing.T) {
 	var out strings.Builder
 	progress := rolloutProgress{to: &out, told: map[string]string{}}
