@@ -166,7 +166,7 @@ func TestALeafServesTheMirrorOfItsParent(t *testing.T) {
 	hub.mustAnswer(t, "200 four", long)
 	kiosk.willAnswer(t, "200 four", long)
 	kiosk.mustAnswer(t, "200 one", other)
-	shop.mustAnswer(t, "200 edgecache: purged on all members", "PURGE /c?max-age=3600", "Authorization", "Bearer the-token-of-all")
+	shop.mustAnswer(t, "200 edgecache: purged, and no member calls the old answer fresh", "PURGE /c?max-age=3600", "Authorization", "Bearer the-token-of-all")
 	hub.mustAnswer(t, "200 four", other)
 	kiosk.willAnswer(t, "200 four", other)
 

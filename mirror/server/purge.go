@@ -51,7 +51,7 @@ func (c *conn) answerPurge(carryOut func(*purge) error) error {
 	if err := carryOut(p); err != nil {
 		return err
 	}
-	status, text := http.StatusOK, "purged on all members"
+	status, text := http.StatusOK, "purged, and no member calls the old answer fresh"
 	if p.unconfirmed {
 		status, text = http.StatusAccepted, "purged, but not all members have confirmed that yet"
 	}
