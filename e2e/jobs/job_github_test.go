@@ -67,9 +67,11 @@ func githubJobs() []job {
 	tail.quick = true
 	shared.serve = func(o *origin) http.Handler { return &github{origin: o, secondary: true, used: map[string]int{}} }
 	return []job{own, shared, tail, own.variant("github-token-per-run", func(j *job) {
-		// The last quarter must have whole runs. An outage that begins within a run would answer its repeated reads.
-		// With 10 rounds, it begins in a pause even if the first runs are 13 s late.
-		j.partial, j.rounds, j.clients = true, 10, []client{curl.as("run-ROUND")}
+		// A run reads nothing twice, or the forecast would depend on whether its span begins within a run.
+		// A quarter of 16 runs has the reads that a forecast needs.
+		run := curl.as("run-ROUND")
+		run.script = "PASSES=1\n" + run.script
+		j.partial, j.rounds, j.clients = true, 16, []client{run}
 	})}
 }
 
