@@ -512,6 +512,7 @@ func (c *Cache) Reserves() map[string]*Reserve {
 		age, by := u.freshness.ServedUpTo(e.windows)
 		switch v := u.freshness.Evaluate(facts.InOutage()); {
 		case u.lacksBody(e.rec):
+		case u.naming() != nil && !u.naming().Serves(e.rec): // it is from before a reload
 		case v.Servable():
 			end := c.times.wall(now - v.Age + age).UTC()
 			all[u.Name].Add(Reserve{Records: 1, First: end, Last: end})

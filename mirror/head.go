@@ -41,6 +41,14 @@ func (o *Options) Head(rec *registry.Record) *Head {
 	return &h
 }
 
+// Serves reports whether a request can get a stored response under these options, however old it is.
+func (o *Options) Serves(rec *registry.Record) bool {
+	name := rec.Key.Name
+	_, unnamed := o.ParseName(name)
+	isAsked := IsPut(name) || unnamed == nil && !o.RuleOfName(name).Pass
+	return isAsked && o.Head(o.Adopted(rec)).Status != 0
+}
+
 func (o *Options) head(rec *registry.Record) Head {
 	h := Head{Status: Status(rec), Body: BodyOf(rec), Audience: AudienceOf(rec)}
 	if why, marker := rec.Metadata.Get(whyKey); marker && h.Status == 0 {

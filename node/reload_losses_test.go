@@ -68,3 +68,24 @@ func TestAReloadAndItsDryRunCountTheEntriesThatItCosts(t *testing.T) {
 		}
 	}
 }
+
+func TestTheStatusPromisesNoEntryThatAReloadHasMadeUseless(t *testing.T) {
+	t.Parallel()
+	origin := countingServer(t, new(sync.Map))
+	with := func(keys string) string {
+		return openPort + fmt.Sprintf(`registries: [{name: api, type: http, address: %q, listen: "127.0.0.1:0", %s}]`, origin.URL, keys)
+	}
+	n := openFleetNode(t, "alone", with(""))
+	for _, path := range []string{"a", "b", "c"} {
+		n.mustAnswer(t, "200 "+path, "GET /"+path)
+	}
+	for _, row := range []struct {
+		keys     string
+		servable int
+	}{{"", 3}, {`rules: [{path: /b, pass: true}]`, 2}, {`headers: {X-Edge: one}`, 0}} {
+		n.reconfigure(t, with(row.keys))
+		if got := n.cache.Reserves()["api"].Records; got != row.servable {
+			t.Errorf("with %s, %d entries count for an outage, want %d", row.keys, got, row.servable)
+		}
+	}
+}

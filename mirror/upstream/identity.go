@@ -96,12 +96,9 @@ const (
 
 // StandingOf returns the standing of a response.
 func (s *Source) StandingOf(rec *registry.Record) Standing {
-	o, name := &s.options, rec.Key.Name
-	rec = o.Adopted(rec)
-	_, unnamed := o.ParseName(name)
-	isUnasked := !mirror.IsPut(name) && (unnamed != nil || o.RuleOfName(name).Pass)
+	rec = s.options.Adopted(rec)
 	switch {
-	case isUnasked, o.Head(rec).Status == 0, s.Disowns(rec):
+	case !s.options.Serves(rec), s.Disowns(rec):
 		return Useless
 	case !s.Keeps(rec):
 		return Stale
