@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io/fs"
 	"math"
 	"os"
 	"runtime"
@@ -16,6 +17,8 @@ const (
 	// heapPercent is Go's share of the memory that the process may use. The rest is for
 	// the pages of the program itself and for compiled plugins.
 	heapPercent = 90
+	// rereadEvery is how often the limit is read. Kubernetes and systemd change it while the process runs.
+	rereadEvery = 5 * time.Second
 	// baseMemory is what Go may take beyond twice cache.memory. The manual allows the
 	// process 256 MiB, of which the rest is for the same things.
 	baseMemory = 160 << 20
@@ -52,11 +55,25 @@ type memoryLimit struct {
 // heedMemoryLimit keeps Go's limit up to date until stop. The variable GOMEMLIMIT wins.
 func heedMemoryLimit() *memoryLimit {
 	l := &memoryLimit{off: os.Getenv("GOMEMLIMIT") != "", system: math.MaxInt64}
-	if most, known := sysmem.Limit(os.DirFS("/")); known {
-		l.system = most.Bytes / 100 * heapPercent
-	}
+	l.followSystem(os.DirFS("/"))
 	l.follow(new(canary))
 	return l
+}
+
+// followSystem reads the limit of the machine or the cgroup, now and again until stop.
+func (l *memoryLimit) followSystem(root fs.FS) {
+	most, known := sysmem.Limit(root)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.off {
+		return
+	}
+	if share := most.Bytes / 100 * heapPercent; known && share != l.system {
+		l.system = share
+		h := readHeap()
+		debug.SetMemoryLimit(int64(l.limitFor(h.live, h.other)))
+	}
+	time.AfterFunc(rereadEvery, func() { l.followSystem(root) })
 }
 
 // setCacheMemory derives the budget from cache.memory, unless the operator has chosen

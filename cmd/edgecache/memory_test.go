@@ -1,11 +1,14 @@
 package main
 
 import (
+	"fmt"
 	"math"
 	"os"
+	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/sysmem"
@@ -135,4 +138,26 @@ func TestOnlyABudgetReplacesGOGC(t *testing.T) {
 			t.Errorf("GOGC=%s: the heap may grow by %d %%", variable, got)
 		}
 	}
+}
+
+func TestGoFollowsALimitThatChanges(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
+	root := t.TempDir()
+	cgroup := filepath.Join(root, "sys/fs/cgroup")
+	if err := os.MkdirAll(cgroup, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		l := &memoryLimit{system: math.MaxInt64}
+		l.followSystem(os.DirFS(root))
+		defer l.stop()
+		for _, limit := range []int64{4e9, 8e9, 2e9} {
+			testkit.WriteFile(t, filepath.Join(cgroup, "memory.max"), fmt.Sprint(limit))
+			time.Sleep(rereadEvery)
+			synctest.Wait()
+			if got := debug.SetMemoryLimit(-1); got != limit/10*9 {
+				t.Errorf("Go's limit is %d in a cgroup of %d", got, limit)
+			}
+		}
+	})
 }

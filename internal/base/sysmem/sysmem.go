@@ -17,13 +17,13 @@ type Amount struct {
 	Where string // "this machine" or "its cgroup"
 }
 
-// Limit returns how much memory this process may use at most. root is os.DirFS("/").
+// Limit returns how much memory this process may use before the kernel throttles or kills it. root is os.DirFS("/").
 func Limit(root fs.FS) (least Amount, known bool) {
 	return leastOf(root, "MemTotal:", func(g group) uint64 { return g.limit })
 }
 
 // Spare returns how much more memory this process and its children can take before the kernel
-// kills one. It includes the page cache, which the kernel would give up. root is os.DirFS("/").
+// throttles or kills one. It includes the page cache, which the kernel would give up. root is os.DirFS("/").
 func Spare(root fs.FS) (least Amount, known bool) {
 	return leastOf(root, "MemAvailable:", func(g group) uint64 {
 		used, _ := number(root, path.Join(g.dir, g.usageFile))
@@ -52,15 +52,16 @@ func leastOf(root fs.FS, ofMachine string, ofGroup func(group) uint64) (least Am
 
 // A hierarchy has the names that one version of cgroups uses.
 type hierarchy struct {
-	controller           string // in /proc/self/cgroup
-	mount                string
-	limitFile, usageFile string
-	reclaimable          []string // keys of memory.stat
+	controller  string // in /proc/self/cgroup
+	mount       string
+	limitFiles  []string // the least counts
+	usageFile   string
+	reclaimable []string // keys of memory.stat
 }
 
 var hierarchies = [...]hierarchy{
-	{"memory", "sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.usage_in_bytes", []string{"total_active_file", "total_inactive_file"}},
-	{"", "sys/fs/cgroup", "memory.max", "memory.current", []string{"active_file", "inactive_file", "slab_reclaimable"}},
+	{"memory", "sys/fs/cgroup/memory", []string{"memory.limit_in_bytes"}, "memory.usage_in_bytes", []string{"total_active_file", "total_inactive_file"}},
+	{"", "sys/fs/cgroup", []string{"memory.max", "memory.high"}, "memory.current", []string{"active_file", "inactive_file", "slab_reclaimable"}},
 }
 
 // A group is a cgroup with a limit.
@@ -79,8 +80,10 @@ func limitedGroups(root fs.FS) (groups []group) {
 	for _, h := range hierarchies {
 		for at, more := ownGroup(root, h), true; more; at, more = path.Dir(at), at != "/" {
 			dir := path.Join(h.mount, at)
-			if limit, ok := number(root, path.Join(dir, h.limitFile)); ok && limit < unlimited {
-				groups = append(groups, group{h, dir, limit})
+			for _, file := range h.limitFiles {
+				if limit, ok := number(root, path.Join(dir, file)); ok && limit < unlimited {
+					groups = append(groups, group{h, dir, limit})
+				}
 			}
 		}
 	}

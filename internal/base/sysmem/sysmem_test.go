@@ -22,6 +22,8 @@ func TestTheTightestOfTheMachineAndTheCgroupsCounts(t *testing.T) {
 		"v2, whose parent has less to spare": {"0::/slice/unit\n", map[string]string{
 			"slice/unit/memory.max": "1000\n", "slice/unit/memory.current": "100\n", "slice/memory.max": "2000\n", "slice/memory.current": "1950\n",
 		}, cgroup(1000), cgroup(50)},
+		"v2, throttled first":                 {"0::/\n", map[string]string{"memory.max": "1000\n", "memory.high": "800\n", "memory.current": "100\n"}, cgroup(800), cgroup(700)},
+		"v2, only throttled":                  {"0::/\n", map[string]string{"memory.max": "max\n", "memory.high": "800\n", "memory.current": "100\n"}, cgroup(800), cgroup(700)},
 		"v2, above a limit that was lowered":  {"0::/\n", map[string]string{"memory.max": "1000\n", "memory.current": "1200\n"}, cgroup(1000), cgroup(0)},
 		"v2, on a machine that has less left": {"0::/\n", map[string]string{"memory.max": "6000\n", "memory.current": "100\n"}, cgroup(6000), machine(4096)},
 		"v1 of a service": {"5:cpu:/other\n4:blkio,memory:/unit\n0::/\n", map[string]string{
