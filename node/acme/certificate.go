@@ -10,6 +10,8 @@ import (
 	"encoding/pem"
 	"fmt"
 	"time"
+
+	"github.com/edgecache/edgecache/internal/netio/certs"
 )
 
 // sourceLine begins the file of a certificate. Readers of PEM skip it.
@@ -57,7 +59,12 @@ func parseCertificate(file []byte, name string) (*certificate, error) {
 	return &certificate{Certificate: pair, directory: string(bytes.TrimPrefix(first, []byte(sourceLine))), file: file}, nil
 }
 
-// renewal returns when a third of its life is left. The node warns in the last quarter.
+// renewal returns when a third of its life is left.
 func (c *certificate) renewal() time.Time {
 	return c.Leaf.NotAfter.Add(-c.Leaf.NotAfter.Sub(c.Leaf.NotBefore) / 3)
+}
+
+// isOverdue reports whether somebody must look into its renewal, which the node has tried for long.
+func (c *certificate) isOverdue(now time.Time) bool {
+	return c.Leaf.NotAfter.Sub(now) < min(certs.Notice, c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)/4)
 }

@@ -217,5 +217,5 @@ func (d *domain) fault(now time.Time) (fault.Fault, bool) {
 		verb = "expired"
 	}
 	what := fmt.Sprintf("certificate of the domain %s %s on %s: %s", d.name, verb, certs.Day(c.Leaf.NotAfter), why.What)
-	return fault.WithRemedy(fault.CertificateEnds, d.name, what, why.Remedy), certs.EndsSoon(c.Leaf, now)
+	return fault.WithRemedy(fault.CertificateEnds, d.name, what, why.Remedy), c.isOverdue(now)
 }

@@ -18,9 +18,9 @@ import (
 const (
 	// Notice is how long before its end a certificate is reported.
 	Notice = 30 * 24 * time.Hour
-	// Programs renew a certificate when a half or a third of its life is left. So one with
-	// a short life is reported only in its last quarter.
-	lastShare = 4
+	// Most programs renew a certificate when a half or a third of its life is left, and cert-manager
+	// with the settings of its manual at a sixth. So one with a short life is reported only in its last tenth.
+	lastShare = 10
 	// Nothing renews a certificate of init by itself, unless somebody has asked for so short a life.
 	shortestByHand = 3 * 24 * time.Hour
 	// A file with more authorities is a public list, in which some have always ended.
