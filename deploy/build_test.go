@@ -41,8 +41,8 @@ func TestTheKeysOfComposeStayOutOfImagesAndCommits(t *testing.T) {
 	}
 }
 
-func TestAnOldGoIsRefusedWithAdvice(t *testing.T) {
-	for version, refused := range map[string]bool{"1.9": true, "1.19.8": true, neededGo(t) + ".1": false, "1.100rc1": false} {
+func TestAGoThatCannotBuildIsRefusedWithAdvice(t *testing.T) {
+	for version, refused := range map[string]bool{"1.9": true, "1.19.8": true, neededGo(t) + ".1": false, "1.27.2": false, "1.28rc1": true, "1.100": true} {
 		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, "go"), []byte("#!/bin/sh\necho go version go"+version+" linux/amd64\n"), 0o755); err != nil {
 			t.Fatal(err)
@@ -50,7 +50,7 @@ func TestAnOldGoIsRefusedWithAdvice(t *testing.T) {
 		check := exec.Command("../scripts/check-go")
 		check.Env = []string{"PATH=" + dir + string(filepath.ListSeparator) + os.Getenv("PATH")}
 		out, err := check.CombinedOutput()
-		if (err != nil) != refused || strings.Contains(string(out), "needs Go "+neededGo(t)+" or newer") != refused {
+		if (err != nil) != refused || strings.Contains(string(out), "needs Go "+neededGo(t)+" to 1.27") != refused {
 			t.Errorf("Go %s: %v %s", version, err, out)
 		}
 	}
