@@ -789,7 +789,7 @@ paths:
       tags: [change]
       operationId: reload
       summary: Read the configuration again
-      description: The node takes over the new configuration as a whole, or refuses it and changes nothing. The answer waits for the compilation of plugins, which `compiling` in the status shows meanwhile.
+      description: The node takes over the new configuration as a whole, or refuses it. Then only the tokens, roles and rights that the file has removed are gone. The answer waits for the compilation of plugins, which `compiling` in the status shows meanwhile.
       security: [{}, {token: [admin]}]
       parameters:
         - &force {name: force, in: query, description: New versions of plugins take over without a trial., schema: {type: boolean, default: false}}

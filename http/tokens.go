@@ -111,3 +111,15 @@ func (s *Server) TokensChanged() error {
 	defer s.mu.Unlock()
 	return s.setTokens(s.options, s.admins)
 }
+
+// SetTokens is the part of [Server.SetLive] that changes tokens and roles. It reads no file.
+func (s *Server) SetTokens(o Options, a AdminOptions) error {
+	defer s.judgeGrants() // without the lock, which new connections need
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.options.Tokens, s.options.Issued, s.options.WithoutTokens = o.Tokens, o.Issued, o.WithoutTokens
+	s.admins.Tokens, s.admins.Issued, s.admins.WithoutTokens = a.Tokens, a.Issued, a.WithoutTokens
+	err := s.setTokens(s.options, s.admins)
+	s.saveLocalToken()
+	return err
+}

@@ -2,7 +2,9 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -60,7 +62,7 @@ func (r *reloads) faults() (faults []fault.Fault) {
 }
 
 // reload reads the configuration again, and applies it as a whole. If it
-// returns an error, nothing has changed.
+// returns an error, nothing has changed but for [Node.withdrawAccess].
 func (n *Node) reload(ctx context.Context) error {
 	_, err := n.reloadAll(ctx, false)
 	return err
@@ -82,6 +84,10 @@ func (n *Node) reloadAll(ctx context.Context, force bool) (losses []string, _ er
 	}
 	if err != nil {
 		n.reloads.noteRefused()
+		if keys := n.withdrawAccess(text); keys != nil {
+			n.reloads.override()
+			err = fmt.Errorf("%w\nthe access that the file takes away in %s has ended all the same", err, strings.Join(keys, " and "))
+		}
 		return nil, err
 	}
 	n.reloads.override()

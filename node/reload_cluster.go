@@ -30,6 +30,7 @@ type clusterReload struct {
 	node         *Node
 	asked        rollout.ReloadRequest
 	former, next setup
+	file         []byte // its text, also if that has mistakes; nil: it was not read
 	warnings     []string
 	observed     []pluginID
 	switched     bool
@@ -124,6 +125,7 @@ func notLoaded(modules guest.Modules) string {
 // read makes the node's file the next configuration.
 func (r *clusterReload) read() error {
 	text, cfg, warnings, err := load(r.node.source)
+	r.file = text
 	if err != nil {
 		return r.conceal("its file has a mistake", err)
 	}
@@ -175,6 +177,7 @@ func (r *clusterReload) conceal(public string, err error) error {
 func (r *clusterReload) noteRefusal() {
 	if !r.asked.DryRun && r.asked.Undo == "" {
 		r.node.reloads.noteRefused()
+		r.node.withdrawAccess(r.file)
 	}
 }
 
@@ -288,6 +291,8 @@ func (r *clusterReload) End(result string) (kept []string, err error) {
 		if err := r.run(runs, "gone back"); err != nil {
 			return nil, r.conceal("it cannot go back, and runs the new configuration", err)
 		}
+	case r.asked.Undo == "":
+		n.withdrawAccess(r.file)
 	}
 	staysAsItWas := r.asked.Undo != "" && result != registry.RolloutDone
 	if !staysAsItWas && len(runs.Changes(file.Version)) > 0 {

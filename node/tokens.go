@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/base/durable"
@@ -51,6 +52,25 @@ func noteGuarded(path string, guarded bool, without string) error {
 		return durable.WriteFile(path, nil)
 	}
 	return nil
+}
+
+// withdrawAccess takes away the tokens and roles that a file has lost, although that file does not take effect.
+// Otherwise a plugin that fails would keep a removed token valid. It returns the keys that it has changed.
+// The caller holds n.reloading.
+func (n *Node) withdrawAccess(text []byte) (keys []string) {
+	rest, keys := n.source.Withdraw(n.config, text)
+	if keys == nil {
+		return nil
+	}
+	if err := n.server.SetTokens(rest.HTTP, rest.Admin); err != nil {
+		n.log.Error("a token that the file has lost may still be valid", "err", err)
+		return nil
+	}
+	n.config = rest
+	n.rotations.Configure(configuredTokens(rest))
+	n.reloadFleet(rest)
+	n.log.Warn("the file does not take effect, but the access that it takes away has ended", "keys", strings.Join(keys, ", "))
+	return keys
 }
 
 // tokenSaver returns [httpd.Deps.SaveToken]. A node whose data directory takes no file uses a temporary one,

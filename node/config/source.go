@@ -71,8 +71,8 @@ func (s Source) decode(text []byte) (cfg *Config, warnings []string, m *strictya
 	return cfg, warnings, m
 }
 
-// Parse does the same with the text of the configuration file.
-func (s Source) Parse(text []byte) (*Config, []string, error) {
+// parse is decode, and also completes and validates the values.
+func (s Source) parse(text []byte) (*Config, []string, *strictyaml.Mistakes) {
 	cfg, warnings, m := s.decode(text)
 	if len(cfg.Registries) == 0 && !cfg.IsLeaf() && m.IsSet("parent.address") { // it would call every name absent
 		m.Section("parent", cfg.Parent.Validate())
@@ -86,6 +86,12 @@ func (s Source) Parse(text []byte) (*Config, []string, error) {
 	cfg.spellOutAddresses(m)
 	cfg.complete(m)
 	m.Validate(func() { cfg.validate(m) })
+	return cfg, warnings, m
+}
+
+// Parse is [Source.Load] for the text of the configuration file.
+func (s Source) Parse(text []byte) (*Config, []string, error) {
+	cfg, warnings, m := s.parse(text)
 	if err := m.Err(); err != nil {
 		return nil, warnings, fmt.Errorf("configuration: %w", err)
 	}

@@ -46,6 +46,11 @@ func (m *Mistakes) IsSet(key string) bool {
 // IsGiven is IsSet, but also counts a scalar that [SetText] has set.
 func (m *Mistakes) IsGiven(key string) bool { return m.IsSet(key) || m.from[key] != "" }
 
+// IsSound reports whether no mistake concerns a key: none is in a part of it, in a key around it, or in the whole document.
+func (m *Mistakes) IsSound(key string) bool {
+	return !slices.ContainsFunc(m.found, func(e mistake) bool { return e.key == "" || within(e.key, key) || within(key, e.key) })
+}
+
 // Validate runs a check of the values that were read. It drops a mistake that
 // the check reports if that only follows from an earlier one: in the same key,
 // in a key around it, or in a part of it.
