@@ -95,7 +95,7 @@
 //	selector*.go, pending.go, witness.go        what a write invalidates, also after a crash or on a leaf
 //	purge*.go, implicit_purge*.go               PURGE and BAN; content that the origin no longer gives
 //	index*.go, replacer*.go, links_json.go      rewriting links in package indexes and JSON
-//	base_url.go, syntax.go                      equal spellings of a base URL; the links in the body of a write
+//	base_url.go, syntax*.go                     equal spellings of a base URL; the links in the body of a write
 //	git*.go, manifest.go, digest.go             git and Git LFS; manifests of container images; digests in URLs
 //	cache_directive.go, mark.go                 a handler's TTL, key and tags; headers that it has set
 //	passed.go                                   the response or error of a request that passes

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"errors"
 	"io"
 	"slices"
 	"strconv"
@@ -73,6 +74,8 @@ type Write struct {
 	Target string
 	Base   string // the mirror's URL as the client knows it
 	Syntax Syntax
+
+	ContentType string // it has the boundary for [SyntaxParts]
 }
 
 // Restore undoes [JSONLinks.Replace] and [ReplaceLinks] in the body of a write. It holds a fixed amount of memory.
@@ -80,17 +83,48 @@ func (j *JSONLinks) Restore(body io.Reader, packed bool, w Write) io.Reader {
 	return j.restorer(body, packed, w)
 }
 
+// RestoreText is [JSONLinks.Restore] for a query or a header.
+func (j *JSONLinks) RestoreText(text string, w Write) string {
+	if !mayHaveURL([]byte(text)) {
+		return text
+	}
+	restored, _ := io.ReadAll(j.Restore(strings.NewReader(text), false, w)) // memory does not fail
+	return string(restored)
+}
+
+// ErrNeedsRestoring is the error of [JSONLinks.Unchanged].
+var ErrNeedsRestoring = errors.New("the body has a link to the mirror")
+
+// Unchanged returns the bytes of an unpacked body, and fails before the first that [JSONLinks.Restore] would change.
+func (j *JSONLinks) Unchanged(body io.Reader, w Write) io.Reader {
+	return unchanged{j.restorer(body, false, w)}
+}
+
+type unchanged struct{ *replacer }
+
+func (u unchanged) Read(p []byte) (int, error) {
+	n, err := u.replacer.Read(p)
+	if u.changed {
+		return 0, ErrNeedsRestoring
+	}
+	return n, err
+}
+
 // NeedsRestoring reads an unpacked body until it is known whether [JSONLinks.Restore] would change it.
+// XML with a signature needs to stay as it is, and may have that at its end.
 func (j *JSONLinks) NeedsRestoring(body io.Reader, w Write) (bool, error) {
 	r := j.restorer(body, false, w)
-	for r.err == nil && !r.changed {
+	for r.err == nil {
 		r.advance()
 		r.out.Reset()
+		if r.changed && w.Syntax != SyntaxXML {
+			return true, nil
+		}
 	}
-	if r.changed || r.err == io.EOF {
-		return r.changed, nil
+	if r.err != io.EOF {
+		return false, r.err
 	}
-	return false, r.err
+	return r.changed && !r.signed, nil
 }
 
 func (j *JSONLinks) restorer(body io.Reader, packed bool, w Write) *replacer {
@@ -101,6 +135,10 @@ func (j *JSONLinks) restorer(body io.Reader, packed bool, w Write) *replacer {
 		return r
 	case SyntaxText:
 		return newReplacer(body, packed, longestReference, eachBase(j.restoreUsual(w.Base, nextInText)))
+	case SyntaxXML:
+		return newXMLReplacer(body, packed, j.restoreUsual(w.Base, nextInXML))
+	case SyntaxParts:
+		return j.newPartsReplacer(body, packed, w)
 	}
 	return newJSONReplacer(body, packed, eachBase(j.restoreNoted(w)))
 }

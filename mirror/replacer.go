@@ -27,6 +27,7 @@ type replacer struct {
 	unfinished func(text []byte, from int) int
 	binary     bool // the body is no text, whatever its type says
 	changed    bool // something was replaced
+	signed     bool // the body has a signature of itself
 
 	in     []byte // was read, and may begin with a part of a link
 	sent   int    // so many bytes at the start of in are only there to be looked back at

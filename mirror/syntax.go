@@ -18,11 +18,21 @@ type Syntax uint8
 
 // These are the syntaxes.
 const (
-	SyntaxNone Syntax = iota // the body is a file, whose bytes stay
-	SyntaxJSON               // a link is a string that is a URL
-	SyntaxForm               // a link is a field that is a URL, or such a string in a field's JSON
-	SyntaxText               // each URL is a link
+	SyntaxNone  Syntax = iota // the body is a file, whose bytes stay
+	SyntaxJSON                // a link is a string that is a URL
+	SyntaxForm                // a link is a field that is a URL, or such a string in a field's JSON
+	SyntaxText                // each URL is a link
+	SyntaxXML                 // a link is an attribute or a text that is a URL
+	SyntaxParts               // each field of a multipart body has a syntax of its own, and its files have none
 )
+
+var fixesBytes = regexp.MustCompile(`(?i)digest|md5|sha\d|checksum|signature|^content-range$`)
+
+// FixesBytes reports whether a header has a digest or a signature of its body, or that body's place in a file.
+func FixesBytes(name string) bool { return fixesBytes.MatchString(name) }
+
+// mayHaveURL spares most short texts a search.
+func mayHaveURL(text []byte) bool { return bytes.Contains(bytes.ToLower(text), []byte("http")) }
 
 // sniffLength bounds the bytes that [SniffSyntax] reads.
 const sniffLength = 4 << 10
@@ -36,6 +46,10 @@ func SniffSyntax(body io.Reader, saysForm bool) Syntax {
 	case first == '{' || first == '[':
 		if beginsJSON(in) {
 			return SyntaxJSON
+		}
+	case saysForm && first == '<':
+		if beginsXML(in) {
+			return SyntaxXML
 		}
 	case saysForm && skipBytes(in, ofFieldNames) == '=':
 		return SyntaxForm

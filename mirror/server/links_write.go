@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -17,34 +16,45 @@ import (
 	"github.com/edgecache/edgecache/mirror"
 )
 
-// A restoring gives the origin its own URLs in the body of a write. A client that reads a document, changes it and writes
+// A restoring gives the origin its own URLs in a write. A client that reads a document, changes it and writes
 // it back would otherwise leave those of the mirror there. A write whose links cannot be restored is refused.
 type restoring struct {
 	*relinking
 	spools []*spool
 }
 
-// fixesBytes matches the names of headers with a digest or a signature of the body, or with its place in a file.
-var fixesBytes = regexp.MustCompile(`(?i)digest|md5|sha\d|checksum|signature|^content-range$`)
-
-// restore changes the body of a write for the origin. The caller must call close, also after an error.
+// restore changes a write for the origin. The caller must call close, also after an error.
 func (r *restoring) restore(ctx context.Context, write *mirror.Passed) error {
-	kind := r.request.get("Content-Type")
-	if r.base == "" || write.Length == 0 || isManifest(kind) {
+	if r.base == "" {
+		return nil
+	}
+	if err := r.restoreHead(write); err != nil {
+		return err
+	}
+	return r.restoreBody(ctx, write)
+}
+
+func (r *restoring) restoreBody(ctx context.Context, write *mirror.Passed) error {
+	kind := strings.Clone(r.request.get("Content-Type"))
+	if write.Length == 0 || isManifest(kind) {
 		return nil
 	}
 	codings := slices.Collect(headers.Members(strings.ToLower(strings.Join(write.Fields.Values("Content-Encoding"), ","))))
 	coding := strings.Join(slices.DeleteFunc(codings, func(c string) bool { return c == "identity" }), ", ")
 	packed, obstacle := coding == "gzip" || coding == "x-gzip", ""
-	if at := slices.IndexFunc(write.Fields, func(f mirror.Field) bool { return fixesBytes.MatchString(f.Name) }); at >= 0 {
+	if at := slices.IndexFunc(write.Fields, func(f mirror.Field) bool { return mirror.FixesBytes(f.Name) }); at >= 0 {
 		obstacle = write.Fields[at].Name
 	}
-	links := mirror.Write{Target: write.Target, Base: r.base, Syntax: r.declaredSyntax(kind)}
+	links := mirror.Write{Target: write.Target, Base: r.base, Syntax: r.declaredSyntax(kind), ContentType: kind}
 	saysForm := isType(kind, "application/x-www-form-urlencoded")
 	isFile := (obstacle != "" || hasDigest.MatchString(write.Target)) && !saysForm
 	isReadable := coding == "" || packed || coding == "deflate"
+	// No read replaces the links in XML or a multipart body, so most have none, and many are long uploads.
+	isUpload := links.Syntax == mirror.SyntaxXML || links.Syntax == mirror.SyntaxParts
 	switch {
-	case links.Syntax == mirror.SyntaxNone && (isFile || !isReadable):
+	case isFile && (links.Syntax == mirror.SyntaxNone || links.Syntax == mirror.SyntaxXML):
+		return nil
+	case !isReadable && (links.Syntax == mirror.SyntaxNone || isUpload):
 		return nil
 	case !isReadable:
 		return refuse(http.StatusUnsupportedMediaType, "the mirror restores the origin's links, and cannot unpack this body; send it plain or with gzip")
@@ -60,8 +70,8 @@ func (r *restoring) restore(ctx context.Context, write *mirror.Passed) error {
 		return body
 	}
 	// A body in chunks may be a stream, whose lines the origin answers as they come. A PUT counts only as a
-	// whole, and the origin may store its very bytes, which packing them again would change.
-	mayBeStream := write.Length < 0 && (!packed || write.Method != http.MethodPut)
+	// whole, and the origin may store its very bytes, which packing them again would change. XML may end with its signature.
+	mayBeStream := write.Length < 0 && (!packed || write.Method != http.MethodPut) && links.Syntax != mirror.SyntaxXML
 	if mayBeStream && obstacle == "" {
 		sent, upload := write.Body, r.upload
 		write.Body = lazyReader(sync.OnceValue(func() io.Reader {
@@ -89,12 +99,19 @@ func (r *restoring) restore(ctx context.Context, write *mirror.Passed) error {
 			write.Body, write.Length = sent.open()
 			return err
 		}
+	} else if isUpload && coding == "" && (write.Length >= 0 || obstacle != "") {
+		// An upload without links must not lose its length, or be refused, for the lack of room.
+		if needed, err := r.isNeeded(ctx, sent, coding, links); err != nil || !needed {
+			body, _ := sent.open()
+			write.Body = restoredStream{jsonLinks.Unchanged(body, links), r.upload}
+			return err
+		}
 	}
 	switch body, _ := sent.open(); {
 	case obstacle != "" && sent.overflow != nil:
 		return refuse(http.StatusRequestEntityTooLarge, "the mirror has no room to search this body for its own links, which %s would forbid it to restore", obstacle)
 	case obstacle != "":
-		return refuse(http.StatusUnprocessableEntity, "the body has links to the mirror, which %s forbids it to restore; leave that header out, or write the origin's URLs", obstacle)
+		return forbiddenBy(obstacle)
 	case sent.overflow != nil:
 		write.Body, write.Length = restored(body), -1
 	default:
@@ -111,10 +128,14 @@ func (r *restoring) restore(ctx context.Context, write *mirror.Passed) error {
 // count only where a read would replace their links.
 func (r *restoring) declaredSyntax(contentType string) mirror.Syntax {
 	switch format := formatOf(r.request.target, contentType); {
+	case mirror.HasParts(contentType): // whatever its path, which may name the type of the answer
+		return mirror.SyntaxParts
 	case format == "json":
 		return mirror.SyntaxJSON
 	case r.setup.relinksFormat(r.request.target, format), isType(contentType, "text/uri-list"):
 		return mirror.SyntaxText
+	case mirror.IsXML(contentType):
+		return mirror.SyntaxXML
 	}
 	return mirror.SyntaxNone
 }
@@ -162,10 +183,9 @@ func (r *restoring) spool(body io.Reader) (*spool, error) {
 	return s, unreadable(err)
 }
 
-// isNeeded reports whether a whole body has a link to restore.
+// isNeeded reports whether what a spool holds has a link to restore.
 func (r *restoring) isNeeded(ctx context.Context, sent *spool, coding string, links mirror.Write) (needed bool, err error) {
-	body, _ := sent.open()
-	body, err = unpacked(untilDone{ctx, body}, coding)
+	body, err := unpacked(untilDone{ctx, sent.held()}, coding)
 	if err == nil {
 		needed, err = r.setup.jsonLinks.NeedsRestoring(body, links)
 	}
@@ -183,7 +203,7 @@ func unreadable(err error) error {
 	return wrongCoding()
 }
 
-// A restoredStream blames the client for gzip that cannot be unpacked. The origin would otherwise seem to have failed.
+// A restoredStream blames the client for gzip that cannot be unpacked, and for a link that comes too late. The origin would otherwise seem to have failed.
 type restoredStream struct {
 	io.Reader
 	upload *upload
@@ -194,7 +214,11 @@ func (s restoredStream) Read(p []byte) (int, error) {
 	if err == nil || err == io.EOF || err == errDetached {
 		return n, err
 	}
-	s.upload.failure.CompareAndSwap(nil, wrongCoding())
+	why := wrongCoding()
+	if errors.Is(err, mirror.ErrNeedsRestoring) {
+		why = refuse(http.StatusRequestEntityTooLarge, "the mirror has no room to restore a link so far into the body; send the fields before the files, or write the origin's URLs")
+	}
+	s.upload.failure.CompareAndSwap(nil, why)
 	return n, err
 }
 

@@ -93,11 +93,21 @@ func TestAWriteOfAnyTypeGivesTheOriginItsOwnLinksBack(t *testing.T) {
 		c.mirror.Rules = append(c.mirror.Rules, mirror.Rule{Path: "/pages/*", ReplaceLinks: true})
 	})
 	const object = `{"url": "BASE/a", "text": "see http://localhost/a"}`
+	const feed = `<?xml version="1.0"?><feed><link href="BASE/a?b=1&amp;c=2" alt='BASE'/><id>
+		BASE/a
+	</id><uri><![CDATA[BASE]]></uri><title>http://localhost/a is down</title><p title="see http://localhost/a">see http://localhost/a</p></feed>`
+	parts := "preamble\r\n" + field("url", "BASE/a") + field("text", "see http://localhost/a") + field("empty", "") + file("http://localhost/a") +
+		file(`["http://localhost/a"]`, asJSON) + field("json", object) + field("xml", feed, "content-type: text/xml") +
+		field("bytes", "http://localhost/a", "Content-Type: application/octet-stream") + field("summed", "http://localhost/a", "Content-MD5: x") +
+		field("last", "git+BASE") + lastPart + "epilogue"
 	for _, tc := range []struct{ path, header, body string }{
 		{"/docs/a", asForm, object}, {"/docs/a", "Content-Type: text/plain", object}, {"/docs/a", "X-Type: none", "\n[" + object + "]"},
 		{"/docs/a", "Content-Type: application/apply-patch+yaml", object}, {"/docs/a", "Content-Type: application/octet-stream", object},
 		{"/docs/" + strings.Repeat("0f", 20), asForm, object},
 		{"/docs/a", asForm, "a=BASE/a&b=ENCODED%2Fb&c=ENCODED&d=git%2BENCODED&json=%7B%22url%22%3A+%22ENCODED%2Fa%22%7D"},
+		{"/docs/a", "Content-Type: application/atom+xml", feed}, {"/docs/a", "Content-Type: Text/XML; charset=latin1", "<a>\xfc<b>BASE</b></a>"}, {"/docs/a", asForm, feed},
+		{"/docs/a", asParts, parts}, {"/docs/a.json", asParts, parts}, {"/docs/a", asParts, strings.ReplaceAll(parts, "\r\n", "\n")},
+		{"/docs/a", "Content-Type: multipart/related; boundary=b", "--b\r\n" + asJSON + "\r\n\r\n" + object + "\r\n--b\r\n" + asJSON + "\r\n\r\n[\"http://localhost/a\"]\r\n--b--"},
 		{"/docs/a", "Content-Type: text/uri-list", "BASE/a\r\nBASE/b"},
 		{"/pages/a", "Content-Type: text/html", `<a href="BASE/a">see BASE/a</a>`}, {"/pages/a.yaml", asForm, "urls:\n- BASE/a\n"},
 	} {
@@ -170,6 +180,11 @@ func TestOtherWritesKeepTheirBytes(t *testing.T) {
 		{"/docs/a", "url: http://localhost/a", "Content-Type: text/yaml"}, {"/docs/a", "http://localhost/a", "Content-Type: text/plain"},
 		{"/docs/a", `["http://localhost/_mirrors/other/a"]`, asJSON}, {"/docs/" + strings.Repeat("0f", 32), linked},
 		{"/docs/a", linked, "Content-Type: application/vnd.oci.image.manifest.v1+json"},
+		{"/docs/a", "<a>http://localhost/a</a>"}, {"/docs/a", "<a>http://localhost/a</a>", "Content-Type: image/svg+xml"},
+		{"/docs/a", "<a>http://localhost/a</a>", "Content-Type: text/xml", "Content-Md5: x"},
+		{"/docs/a", `<a><to>http://localhost/a</to>` + strings.Repeat("<b/>", 1<<15) + `<Signature xmlns="http://www.w3.org/2000/09/xmldsig#"/></a>`, "Content-Type: text/xml"},
+		{"/docs/a", field("url", "http://localhost/a") + lastPart, "Content-Type: multipart/signed; boundary=b"},
+		{"/docs/a", file("http://localhost/a") + lastPart, asParts, "Content-Md5: x"}, {"/docs/a", "--b\r\nno header\r\n\r\nhttp://localhost/a", asParts},
 		{"/docs/a", `["a"]`, asJSON, "Content-Md5: x"}, {"/docs/a", gzipped(`["a"]`), asJSON, "Content-Encoding: gzip"},
 		{"/docs/a", `{"comment": "see http://localhost/a", "title": "http://localhost/a is down"}`, asJSON, "Signature: x"},
 	} {

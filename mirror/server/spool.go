@@ -76,11 +76,16 @@ func (s *spool) add(piece []byte, room int64) bool {
 
 // open returns the body and its length. After an overflow, that is -1, and the body can be read only once.
 func (s *spool) open() (io.Reader, int64) {
-	held := io.MultiReader(bytes.NewReader(s.start), io.NewSectionReader(s.file, 0, s.filed))
+	held := s.held()
 	if s.overflow != nil {
 		return io.MultiReader(held, s.overflow), -1
 	}
 	return held, int64(len(s.start)) + s.filed
+}
+
+// held returns the body without its overflow.
+func (s *spool) held() io.Reader {
+	return io.MultiReader(bytes.NewReader(s.start), io.NewSectionReader(s.file, 0, s.filed))
 }
 
 func (s *spool) close() {
