@@ -6,11 +6,11 @@ import (
 	"github.com/edgecache/edgecache/plugins/fuel"
 )
 
-// These names and numbers belong to the ABI of all plugins, version 1.8, which
+// These names and numbers belong to the ABI of all plugins, version 1.9, which
 // docs/extend/plugin-abi.md specifies.
 const (
 	abiMajor = 1
-	abiMinor = 8
+	abiMinor = 9
 
 	moduleHost = "edgecache_v1"
 	moduleWASI = "wasi_snapshot_preview1"

@@ -9,6 +9,8 @@ import (
 	"errors"
 	"io"
 	"iter"
+
+	"github.com/edgecache/edgecache/internal/base/gunzip"
 )
 
 const (
@@ -18,7 +20,15 @@ const (
 
 	// codingFuel is for each byte. With less, the time of packing would pass for a wait, and not count as work.
 	codingFuel = 8
+	// flushFuel is for the Huffman codes that the end of a block needs, however short it is.
+	flushFuel = 1024 * codingFuel
 )
+
+// An encoder holds input back until it is flushed or closed.
+type encoder interface {
+	io.WriteCloser
+	Flush() error
+}
 
 // A coder packs or unpacks what the guest writes, and never waits.
 type coder struct {
@@ -69,6 +79,18 @@ func (c *coder) write(piece []byte) error {
 	return err
 }
 
+func (c *coder) flush() error {
+	if c.ended || !c.hungry {
+		return invalid("a coder is flushed only before its end, and when all its output has been read")
+	}
+	p, packs := c.ReadWriteCloser.(*packer)
+	if !packs { // an unpacker holds nothing back
+		return nil
+	}
+	c.hungry = false
+	return p.Flush()
+}
+
 func (c *coder) end() error {
 	c.ended = true
 	return c.Close()
@@ -76,36 +98,39 @@ func (c *coder) end() error {
 
 // A coding is a format of the Compression standard.
 type coding struct {
-	writer func(io.Writer) io.WriteCloser
-	reader func(io.Reader) (io.Reader, error)
+	writer func(io.Writer) encoder
+	reader func(*bufio.Reader) (io.Reader, error)
 }
 
 var codings = map[string]coding{
 	"gzip": {
-		func(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) },
-		func(r io.Reader) (io.Reader, error) { return gzip.NewReader(r) },
+		func(w io.Writer) encoder { return gzip.NewWriter(w) },
+		func(r *bufio.Reader) (io.Reader, error) {
+			_, err := r.Peek(1) // to the standard, an empty stream is no gzip
+			return gunzip.NewReader(r), err
+		},
 	},
 	"deflate": {
-		func(w io.Writer) io.WriteCloser { return zlib.NewWriter(w) },
-		func(r io.Reader) (io.Reader, error) { return zlib.NewReader(r) },
+		func(w io.Writer) encoder { return zlib.NewWriter(w) },
+		func(r *bufio.Reader) (io.Reader, error) { return zlib.NewReader(r) },
 	},
 	"deflate-raw": {
-		func(w io.Writer) io.WriteCloser {
+		func(w io.Writer) encoder {
 			packer, _ := flate.NewWriter(w, flate.DefaultCompression) // the level is valid
 			return packer
 		},
-		func(r io.Reader) (io.Reader, error) { return flate.NewReader(r), nil },
+		func(r *bufio.Reader) (io.Reader, error) { return flate.NewReader(r), nil },
 	},
 }
 
 type packer struct {
-	io.WriteCloser
+	encoder
 	packed bytes.Buffer
 }
 
 func newPacker(c coding) *packer {
 	p := &packer{}
-	p.WriteCloser = c.writer(&p.packed)
+	p.encoder = c.writer(&p.packed)
 	return p
 }
 

@@ -56,10 +56,12 @@ func (r *request) obey(stack []uint64) (int64, error) {
 		return r.next(handle)
 	case "write":
 		return guest.CodeOK, r.write(handle, r.instance.Bytes(stack[2], stack[3]))
+	case "flush":
+		return guest.CodeOK, r.flush(handle)
 	case "end":
 		return guest.CodeOK, r.end(handle)
 	}
-	return 0, invalid("%q: the order pipe, pack, unpack, next, write or end expected", verb)
+	return 0, invalid("%q: the order pipe, pack, unpack, next, write, flush or end expected", verb)
 }
 
 func (f *flows) newHandle() int64 {
@@ -76,6 +78,16 @@ func (r *request) write(handle int64, piece []byte) error {
 		return c.write(piece)
 	}
 	return errNoHandle
+}
+
+// flush makes a coder give all that its input so far makes.
+func (r *request) flush(handle int64) error {
+	c := r.flows.coders[handle]
+	if c == nil {
+		return errNoHandle
+	}
+	r.instance.Charge(flushFuel)
+	return c.flush()
 }
 
 // end says that a pipe or a coder has all its bytes, or that the guest wants no more of another body.

@@ -1,6 +1,6 @@
 // A handler's CompressionStream and DecompressionStream. The host does their work, and only as fast as the script reads.
 import { bytesOf } from "./bytes.js";
-import { order, pieceOf, piecesOf } from "./flow.js";
+import { order, pieceOf, piecesOf, sendsFlow } from "./flow.js";
 import { host } from "./host.js";
 import { checkOwner, current } from "./loop.js";
 import { ByteLengthQueuingStrategy, streamOfPieces, TransformStream } from "./streams.js";
@@ -9,6 +9,29 @@ const FORMATS = ["gzip", "deflate", "deflate-raw"];
 
 /** A script may write this much, and one chunk more, before it begins to read. Workers rely on that. */
 const MOST_UNREAD = 1 << 20;
+
+/**
+ * Returns whether a read is still open when the call has nothing else to do, while somebody waits for a body that flows.
+ * A body that is sent whole never pauses, so its packed bytes do not depend on how its input has come.
+ * @param {import("./loop.js").Call} call
+ * @param {Promise<unknown>} reading
+ */
+async function pauses(call, reading) {
+  const { promise, resolve, reject } = Promise.withResolvers();
+  const hooks = (call.beforeWait ??= new Set());
+  const beforeWait = () => {
+    if (!sendsFlow(call)) return false;
+    resolve(true);
+    return hooks.delete(beforeWait);
+  };
+  hooks.add(beforeWait);
+  reading.then(() => resolve(false), reject);
+  try {
+    return await promise;
+  } finally {
+    hooks.delete(beforeWait);
+  }
+}
 
 /**
  * Yields what a coder of the host makes of a stream.
@@ -26,9 +49,14 @@ async function* coded(input, verb, format) {
   }
   try {
     handle = ask(verb, format);
-    for (let next; !(next = await input.read()).done; ) {
+    for (let reading = input.read(), next; !(next = await reading).done; ) {
       for (const piece of piecesOf(/** @type {Uint8Array} */ (next.value))) {
         ask("write", handle, piece);
+        yield* output();
+      }
+      reading = input.read();
+      if (verb === "pack" && call && (await pauses(call, reading))) {
+        ask("flush", handle);
         yield* output();
       }
     }

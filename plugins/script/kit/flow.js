@@ -130,6 +130,9 @@ export async function gather(reader, call, patient) {
   }
 }
 
+/** @type {(call: Call) => boolean} whether a response or a request of the call has a body that flows */
+export const sendsFlow = (call) => call.waits.values().some((wait) => wait instanceof Pipe);
+
 /** A body in the host that gets the chunks of a stream, each when the one before has gone. */
 export class Pipe {
   handle = order("pipe", "");
