@@ -91,7 +91,7 @@ func (d *disk) orphanUnless(rec *registry.Record, e *entry) {
 	}
 }
 
-// sweepBodies keeps the files of bodies within their room, scrubs them, and deletes those that no entry needs.
+// sweepBodies keeps the files of bodies within their room, and deletes those that no entry needs.
 func (d *disk) sweepBodies() {
 	type state struct {
 		changes uint64
@@ -103,7 +103,6 @@ func (d *disk) sweepBodies() {
 	var earliest, latest time.Duration
 	for retry.Sleep(d.ctx, bodiesSoon) == nil {
 		d.bodies.Trim()
-		d.bodies.Scrub()
 		began, is := d.now(), state{uint64(d.mem.changes.Load()), d.bodies.Stats().Files}
 		upToDate := !more && is == swept && began < latest
 		if began < earliest || upToDate {

@@ -36,7 +36,7 @@ func TryFastPaths(cfg *config.Config, dir string) []registry.FastPath {
 	defer file.Close()
 	return []registry.FastPath{
 		sockets,
-		fastPath(Sendfile, bodies.CheckReady(file), "a mirror's hits of 32 KiB to 2 MiB are copied, which takes more CPU time", ""),
+		fastPath(Sendfile, bodies.CheckReady(file), "a mirror's hits of 16 KiB or more are copied, which takes more CPU time", ""),
 		fastPath("scratch file", store.CheckScratch(dir), "each hit from disk costs a search", ""),
 		fastPath("background fsync", store.CheckSync(), "each fsync can hold up all lookups on the node's only core",
 			"allow @aio in the node's filter of system calls, raise fs.aio-max-nr, or give the node a second core"),

@@ -47,7 +47,7 @@ func TestDoctorTellsOfTheRunningNodesFilterOfSystemCalls(t *testing.T) {
 		defer close(told)
 		if _, asked := <-ask; asked {
 			_, found := diagnose(t, config)
-			expectFinding(t, found, "fast paths", false, "sendfile is off: a mirror's hits of 32 KiB to 2 MiB are copied, which takes more CPU time (mincore is refused", "SystemCallFilter")
+			expectFinding(t, found, "fast paths", false, "sendfile is off: a mirror's hits of 16 KiB or more are copied, which takes more CPU time (mincore is refused", "SystemCallFilter")
 		}
 	}()
 	refuseInChildren(t, unix.SYS_MINCORE)

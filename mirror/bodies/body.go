@@ -34,9 +34,7 @@ type body struct {
 
 	dismissed atomic.Bool // the store wants its room back, see [Store.dismissLocked]
 
-	// These do not change once the store has the body.
-	checked *checks
-	item    segment.Item // its part of the file, if that is a segment
+	item segment.Item // its part of the file, if that is a segment; it does not change once the store has the body
 
 	// The store's mutex protects these.
 	slot     int32         // 0: it is no whole file
@@ -56,7 +54,8 @@ type body struct {
 	length  int64    // -1: unknown so far
 	filed   int64    // the bytes of the body in the file
 	onDisk  int64    // the bytes of the file; -1: there is none
-	sums    []uint32
+	sums    []uint32 // of each block, as far as the file has it
+	checks  checks
 	tail    []byte
 	counted int64 // the tail's part of the store's budget
 	passing bool
@@ -82,7 +81,7 @@ type body struct {
 }
 
 func newBody(s *Store, key registry.Key, id string, length int64) *body {
-	b := &body{store: s, key: key, id: id, length: length, onDisk: -1, checked: new(checks), done: make(chan struct{})}
+	b := &body{store: s, key: key, id: id, length: length, onDisk: -1, done: make(chan struct{})}
 	b.changed.L = &b.mu
 	return b
 }

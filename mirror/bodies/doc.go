@@ -19,8 +19,8 @@
 // The cache lets no client join a download that has been silent for a tenth of the mirror's
 // timeout. Members that have all asked the origin for one body go on with a single download.
 //
-// The readers of a file share one descriptor. Of a closed file, only a slot of the index is in memory,
-// and for a large one which blocks were found right. checks.go says how long readers trust that.
+// The readers of a file share one descriptor. Of a closed file, only a slot of the index is in memory.
+// No reader gets bytes from the device unchecked. checks.go says how, also for those that the kernel sends.
 //
 // Only the cache knows which files a record still refers to. It tells [Store.Sweep], so there are
 // no reference counts to lose in a crash. It also says which files may have lost their record, and an eviction
@@ -34,11 +34,11 @@
 //	store_items*.go                 the shorter of them as items, in the files of package segment; finds them at the start
 //	store_evict.go, index.go        evicts files from a full disk, in the order of package eviction
 //	store_endless.go                the room of bodies of unknown length, which may have no end
-//	store_sweep.go, store_scrub.go  finds files at the start, removes unused ones, looks for damage
+//	store_sweep.go                  finds files at the start, and removes unused ones
 //	store_memory.go, budget.go      the memory limit, its timeouts, and spilling to disk
 //	download.go, writer.go          begins a download, and runs it
 //	body.go                         a body's stage and bytes
 //	reader*.go                      follows a body, also beyond what was kept
-//	file.go, checks.go              the file format and its checksums; how long a check holds
+//	file.go, checks.go              the file format and its checksums; checks what is read or sent
 //	system_*.go                     the limit of descriptors, and reads without I/O; see also package pagecache
 package bodies

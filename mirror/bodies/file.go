@@ -5,7 +5,6 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/edgecache/edgecache/registry"
@@ -86,16 +85,4 @@ func readTrailer(file io.ReaderAt, size int64) (t trailer, err error) {
 	}
 	t.key.Registry, t.key.Name, _ = strings.Cut(string(b[:keySize]), "\x00")
 	return t, nil
-}
-
-// checkBlock compares the bytes from one offset to another with their checksum.
-func checkBlock(file *os.File, from, to int64, want uint32) error {
-	piece := pieces.Get().(*[pieceSize]byte)
-	defer pieces.Put(piece)
-	sum := crc32.New(castagnoli)
-	n, err := io.CopyBuffer(sum, io.NewSectionReader(file, from, to-from), piece[:])
-	if err == nil && (n != to-from || sum.Sum32() != want) {
-		err = errDamaged
-	}
-	return err
 }

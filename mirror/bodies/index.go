@@ -11,7 +11,7 @@ import (
 	"github.com/edgecache/edgecache/mirror/eviction"
 )
 
-// An index has the whole files and the items of segments, in the order of their eviction priority. Apart from the checks, it holds no pointers and
+// An index has the whole files and the items of segments, in the order of their eviction priority. It holds no pointers and
 // about 120 bytes for each file, so that a million of them cost the garbage collector nothing.
 type index struct {
 	at     map[[idBytes]byte]int32
@@ -20,8 +20,6 @@ type index struct {
 	bytes  int64
 	items  int // how many slots have one
 	tiers  [eviction.Tiers]tier
-
-	checked map[int32]*checks // by slot, of the files above Short that have been open
 }
 
 type slot struct {
@@ -75,7 +73,7 @@ func (t *tier) Pop() any {
 }
 
 func newIndex() *index {
-	x := &index{at: map[[idBytes]byte]int32{}, slots: make([]slot, 1), checked: map[int32]*checks{}}
+	x := &index{at: map[[idBytes]byte]int32{}, slots: make([]slot, 1)}
 	for i := range x.tiers {
 		x.tiers[i].slots = &x.slots
 	}
@@ -154,7 +152,6 @@ func (x *index) move(at int32, to eviction.Tier, used time.Time) bool {
 func (x *index) remove(at int32) {
 	x.unshelve(at)
 	delete(x.at, x.slots[at].id)
-	delete(x.checked, at)
 	x.bytes -= x.slots[at].size
 	if !x.slots[at].item.IsZero() {
 		x.items--

@@ -24,9 +24,11 @@ type Reader struct {
 
 	rest   io.Reader // of a body that passes; nil: the reader has not come so far
 	ofRest int64     // how many bytes were read from that
-	piece  []byte    // see nextOfRest
-	block  int64     // one more than the block that was checked last
-	anew   bool      // no earlier check has counted for that one
+	piece  []byte    // see [Reader.copyNext]
+
+	block    int64  // one more than the block that was checked last
+	stripe   []byte // has the checked bytes for a read that cannot take a whole stripe
+	stripeAt int64  // where these lie in the body
 }
 
 // Progress returns the length of the body, or -1 if that is not known yet, and how much of it is there.
@@ -64,20 +66,29 @@ func (r *Reader) Start(from, to int64) error {
 	end := min(to, from+checkedAhead, b.filed)
 	b.mu.Unlock()
 	for at := from; at < end; at += blockSize - at%blockSize {
-		if err := r.check(at, false); err != nil {
+		if err := r.enter(at); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *Reader) check(at int64, anew bool) error {
-	if r.block == at/blockSize+1 && (r.anew || !anew) {
+// enter checks the block that has an offset, unless the reader is in that block already.
+func (r *Reader) enter(at int64) error {
+	if r.block == at/blockSize+1 {
 		return nil
 	}
-	first := r.block == 0
-	r.block, r.anew = at/blockSize+1, anew
-	return r.failed(r.body.check(at/blockSize, first, anew))
+	_, err := r.check(at / blockSize)
+	return err
+}
+
+// check is [body.check]. A file that somebody has deleted fails only the first check of a reader.
+func (r *Reader) check(block int64) (sendable bool, err error) {
+	sendable, err = r.body.check(block, r.block == 0)
+	if err == nil {
+		r.block = block + 1
+	}
+	return sendable, r.failed(err)
 }
 
 // failed gives up the body after an error of its file, and returns the error.
@@ -99,18 +110,21 @@ type Span struct {
 	Data       []byte
 	File       *os.File
 	At, Length int64
+
+	reader *Reader // nil: the span has no checksum
 }
 
-// next waits for further bytes, and moves past as many as one call can get, or as most allows.
-func (r *Reader) next(most int64, anew bool) (Span, error) {
-	s, err := r.await(most)
-	if s.File != nil {
-		err = r.check(s.At, anew)
-		s.At += r.body.item.Offset()
+// Recheck must be called whenever the sender of a span in a file has waited, because the kernel may have evicted its pages
+// meanwhile. After an error, no more of the span may be sent.
+func (s Span) Recheck() error {
+	if s.reader == nil {
+		return nil
 	}
-	return s, err
+	_, err := s.reader.check((s.At - s.reader.body.item.Offset()) / blockSize)
+	return err
 }
 
+// await waits for further bytes, and returns as many as one call can get, or as most allows. They are not checked.
 func (r *Reader) await(most int64) (Span, error) {
 	b := r.body
 	b.mu.Lock()
@@ -133,37 +147,89 @@ func (r *Reader) await(most int64) (Span, error) {
 	default:
 		s.Data = b.tail[s.At-b.filed:][:s.Length]
 	}
-	r.at += s.Length
 	return s, nil
 }
 
-// Read trusts no earlier check, because memory or another node may keep these bytes for good.
-func (r *Reader) Read(p []byte) (int, error) {
-	s, err := r.next(int64(len(p)), true)
-	if err == errPassing {
-		return r.readRest(p)
-	}
-	if err != nil || s.File == nil {
-		return copy(p, s.Data), err
-	}
-	n, err := s.File.ReadAt(p[:s.Length], s.At)
-	if err == io.EOF {
-		err = errDamaged
-	}
-	if r.isClosed() { // an item may have been erased during the read
-		return 0, os.ErrClosed
-	}
-	return n, r.failed(err)
+func (r *Reader) advance(n int64) {
+	r.body.mu.Lock()
+	defer r.body.mu.Unlock()
+	r.at += n
 }
 
-// Next is Read for a caller that needs no buffer. The span is valid until the next call, or Close. If its file
-// has fewer bytes, the file was cut.
-func (r *Reader) Next(most int64) (Span, error) {
-	s, err := r.next(most, false)
-	if err == errPassing {
-		return r.nextOfRest(most)
+// Read checks the very bytes that it returns.
+func (r *Reader) Read(p []byte) (n int, err error) {
+	s, err := r.await(int64(len(p)))
+	switch {
+	case err == errPassing:
+		return r.readRest(p)
+	case err != nil:
+		return 0, err
+	case s.File == nil:
+		n = copy(p, s.Data)
+	default:
+		n, err = r.readFile(p[:s.Length], s.At)
 	}
-	return s, err
+	r.advance(int64(n))
+	return n, err
+}
+
+// readFile reads straight into p if that has room for a stripe, and otherwise through r.stripe.
+func (r *Reader) readFile(p []byte, at int64) (int, error) {
+	if r.stripeAt <= at && at < r.stripeAt+int64(len(r.stripe)) {
+		return copy(p, r.stripe[at-r.stripeAt:]), nil
+	}
+	if err := r.enter(at); err != nil {
+		return 0, err
+	}
+	if at%stripeSize == 0 {
+		if read, err := r.body.readStripes(p, at); err != nil || len(read) > 0 {
+			return len(read), r.failed(err)
+		}
+	}
+	var err error
+	r.stripeAt = at - at%stripeSize
+	r.stripe, err = r.body.readStripes(slices.Grow(r.stripe[:0], stripeSize)[:stripeSize], r.stripeAt)
+	if err != nil {
+		return 0, r.failed(err)
+	}
+	return copy(p, r.stripe[at-r.stripeAt:]), nil
+}
+
+// Next is Read for a caller that has the kernel send files, which it must do at once, see [Span.Recheck]. The span is
+// valid until the next call, or Close. If its file has fewer bytes, the file was cut.
+func (r *Reader) Next(most int64) (Span, error) {
+	s, err := r.await(most)
+	if err == errPassing {
+		return r.copyNext(most)
+	}
+	if err != nil {
+		return Span{}, err
+	}
+	if s.File != nil {
+		sendable, err := r.check(s.At / blockSize)
+		if err != nil {
+			return Span{}, err
+		}
+		if !sendable {
+			return r.copyNext(most)
+		}
+		s.At += r.body.item.Offset()
+		s.reader = r
+	}
+	r.advance(s.Length)
+	return s, nil
+}
+
+// copyNext is Next through a buffer.
+func (r *Reader) copyNext(most int64) (Span, error) {
+	if r.piece == nil {
+		r.piece = make([]byte, pieceSize)
+	}
+	n, err := r.Read(r.piece[:min(most, pieceSize)])
+	if n > 0 {
+		err = nil // the next call repeats it
+	}
+	return Span{Data: r.piece[:n], Length: int64(n)}, err
 }
 
 // Close never fails.

@@ -29,17 +29,6 @@ type failing struct{ err error }
 
 func (f failing) Read([]byte) (int, error) { return 0, f.err }
 
-func (r *Reader) nextOfRest(most int64) (Span, error) {
-	if r.piece == nil {
-		r.piece = make([]byte, pieceSize)
-	}
-	n, err := r.readRest(r.piece[:min(most, pieceSize)])
-	if n > 0 {
-		err = nil // the next call repeats it
-	}
-	return Span{Data: r.piece[:n], Length: int64(n)}, err
-}
-
 // ForMember says that the reader is another member, which may only be making a copy, and can ask the origin itself.
 func (r *Reader) ForMember() {
 	r.body.mu.Lock()

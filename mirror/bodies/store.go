@@ -94,9 +94,8 @@ type Store struct {
 	doubted  cursor    // the sweep has looked at each file since [Store.Doubt] when it has come this far
 	searched time.Time // see [Store.searchLocked]
 	reviewed int32     // the slot at which Store.review is
-	scrubbed scrubCursor
-	reserved int64 // the bytes of the files that are not, or no longer, in the index
-	promised int64 // the sizes that downloads of known length will reach
+	reserved int64     // the bytes of the files that are not, or no longer, in the index
+	promised int64     // the sizes that downloads of known length will reach
 	loaded   bool
 	closed   bool
 
@@ -243,6 +242,15 @@ func (s *Store) touch(b *body) {
 	s.mu.Unlock()
 	if lags {
 		b.setTimes(now)
+	}
+}
+
+// setTimes dates a whole file. After an error, the file is at worst evicted a little early.
+func (b *body) setTimes(to time.Time) {
+	if b.item.IsZero() {
+		_ = os.Chtimes(b.store.path(b.id), to, to)
+	} else {
+		_ = b.store.segments.SetUsed(parseID(b.id), b.item, to)
 	}
 }
 

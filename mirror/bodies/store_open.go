@@ -1,7 +1,6 @@
 package bodies
 
 import (
-	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -43,7 +42,6 @@ func (s *Store) find(id string) (*body, error) {
 		if file := &s.files.slots[b.slot]; !item.IsZero() {
 			file.opened, b.dated = true, time.Unix(int64(file.dated), 0)
 		}
-		b.checked = cmp.Or(s.files.checked[b.slot], b.checked)
 		s.noteOpenLocked(b.useLocked())
 	} else {
 		b.useLocked()
@@ -163,9 +161,6 @@ func (b *body) unuse() {
 func (s *Store) noteOpenLocked(b *body) {
 	const mostTries = 8 // readers may have all files
 	b.place = s.open.PushBack(b)
-	if b.length > Short {
-		s.files.checked[b.slot] = b.checked
-	}
 	s.closeIdleLocked(min(s.open.Len()-s.MostOpen, mostTries))
 }
 

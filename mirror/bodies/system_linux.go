@@ -20,7 +20,10 @@ func spareDescriptors() int {
 
 func isUnlinked(_ *os.File, info fs.FileInfo) bool { return info.Sys().(*syscall.Stat_t).Nlink == 0 }
 
-func changeTime(info fs.FileInfo) int64 { return info.Sys().(*syscall.Stat_t).Ctim.Nano() }
+func stampOf(info fs.FileInfo) stamp {
+	s := info.Sys().(*syscall.Stat_t)
+	return stamp{modified: s.Mtim.Nano(), changed: s.Ctim.Nano(), accessed: s.Atim.Nano()}
+}
 
 // prepare returns nil if the cached pages of a file can be read without any I/O. For that, a read must not
 // change the access time, and the file system must not have to ask a server. Those that do reject RWF_NOWAIT.

@@ -16,6 +16,6 @@ func isUnlinked(file *os.File, _ fs.FileInfo) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-func changeTime(fs.FileInfo) int64 { return 0 }
+func stampOf(info fs.FileInfo) stamp { return stamp{modified: info.ModTime().UnixNano()} }
 
 func prepare(*os.File) error { return errors.ErrUnsupported }

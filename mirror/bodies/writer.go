@@ -196,18 +196,25 @@ func (w *writer) append(p []byte) error {
 	if _, err := w.file.WriteAt(p, w.filed); err != nil || len(p) == 0 {
 		return err
 	}
-	sums, filed := w.sums, w.filed
-	for rest := p; len(rest) > 0; {
-		n := min(int64(len(rest)), blockSize-filed%blockSize)
-		w.sum, rest, filed = crc32.Update(w.sum, castagnoli, rest[:n]), rest[n:], filed+n
+	written := make([]extent, 0, 4) // enough for a piece, so that it stays on the stack
+	filed := w.filed
+	for len(p) > 0 {
 		if filed%blockSize == 0 {
-			sums, w.sum = append(sums, w.sum), 0
+			w.sum = 0
 		}
+		n := min(int64(len(p)), stripeSize-filed%stripeSize)
+		w.sum = crc32.Update(w.sum, castagnoli, p[:n])
+		written = append(written, extent{from: filed, to: filed + n, sum: w.sum})
+		p, filed = p[n:], filed+n
 	}
 	w.store.written.Add(w.store.space(filed) - w.store.space(w.filed))
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.sums, w.filed, w.onDisk, w.tail, w.grown = sums, filed, filed, nil, time.Now()
+	for _, x := range written {
+		w.noteWrittenLocked(x)
+	}
+	w.onDisk = filed
+	w.tail, w.grown = nil, time.Now()
 	w.uncountLocked()
 	w.changed.Broadcast()
 	return nil
@@ -242,11 +249,7 @@ func (w *writer) finish() error {
 	if w.file == nil {
 		return nil
 	}
-	sums := w.sums
-	if w.filed%blockSize != 0 {
-		sums = append(sums, w.sum)
-	}
-	rest := trailer{key: w.key, length: w.filed, sums: sums}.encode()
+	rest := trailer{key: w.key, length: w.filed, sums: w.sums}.encode()
 	if _, err := w.file.WriteAt(rest, w.filed); err != nil {
 		w.store.noteWrite(err)
 		return ErrTooLarge
@@ -254,7 +257,7 @@ func (w *writer) finish() error {
 	w.store.written.Add(w.store.space(w.filed+int64(len(rest))) - w.store.space(w.filed))
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.sums, w.onDisk = sums, w.filed+int64(len(rest))
+	w.onDisk = w.filed + int64(len(rest))
 	return nil
 }
 

@@ -18,14 +18,16 @@ const provenBytes = 2 << 20
 // A fileSender sends the spans of one body with sendfile(2).
 type fileSender struct {
 	*conn
-	socket    syscall.RawConn
-	total     int64
-	lowWater  int // the limit to restore; 0: it was not lifted
-	file      syscall.RawConn
-	at, end   int64 // in the file
-	stepEnds  int64 // the offset at which the client has earned more time
-	socketFD  int
-	lastError error
+	socket        syscall.RawConn
+	total         int64
+	lowWater      int // the limit to restore; 0: it was not lifted
+	span          bodies.Span
+	mayHaveWaited bool // since the span was checked
+	file          syscall.RawConn
+	at, end       int64 // in the file
+	stepEnds      int64 // the offset at which the client has earned more time
+	socketFD      int
+	lastError     error
 }
 
 // newFileSender returns nil if the kernel cannot send to the connection.
@@ -47,6 +49,7 @@ func (s *fileSender) send(span bodies.Span) (sent int64, err error) {
 		s.lowWater = s.swapLowWater(0)
 	}
 	s.at, s.end, s.lastError = span.At, span.At+span.Length, nil
+	s.span, s.mayHaveWaited = span, false
 	for s.at < s.end && s.lastError == nil && !s.broken {
 		s.allowStep()
 		s.stepEnds = min(s.at+writeStep, s.end)
@@ -64,6 +67,13 @@ func (s *fileSender) send(span bodies.Span) (sent int64, err error) {
 
 // push writes what the socket takes, and reports whether the step is over.
 func (s *fileSender) push(fd uintptr) bool {
+	if s.mayHaveWaited {
+		if err := s.span.Recheck(); err != nil {
+			s.lastError = err
+			return true
+		}
+	}
+	s.mayHaveWaited = true
 	s.socketFD = int(fd)
 	if err := s.file.Control(s.pushFrom); err != nil {
 		s.lastError = err

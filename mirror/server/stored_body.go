@@ -77,6 +77,9 @@ func (c *conn) sendFrom(body *bodies.Reader, length int64) {
 // sendSpans sends c.out, and the next bytes of a body. Without TLS, the kernel copies from the file to the socket.
 func (c *conn) sendSpans(body *bodies.Reader, length int64) (sent int64, err error) {
 	kernel := newFileSender(c)
+	if kernel == nil {
+		return c.copyFrom(body, length)
+	}
 	defer kernel.close()
 	for sent < length && err == nil && !c.broken {
 		var span bodies.Span
@@ -85,24 +88,25 @@ func (c *conn) sendSpans(body *bodies.Reader, length int64) (sent int64, err err
 			span.Length = 0
 		case span.File == nil:
 			c.send(span.Data)
-		case kernel != nil:
-			span.Length, err = kernel.send(span)
 		default:
-			span.Length, err = c.copySpan(span)
+			span.Length, err = kernel.send(span)
 		}
 		sent += span.Length
 	}
 	return sent, err
 }
 
-func (c *conn) copySpan(span bodies.Span) (sent int64, err error) {
+func (c *conn) copyFrom(body *bodies.Reader, length int64) (sent int64, err error) {
 	piece := pieces.Get().(*[pieceSize]byte)
 	defer pieces.Put(piece)
-	for sent < span.Length && err == nil && !c.broken {
+	for sent < length && err == nil && !c.broken {
 		var n int
-		n, err = span.File.ReadAt(piece[:min(pieceSize, span.Length-sent)], span.At+sent)
+		n, err = body.Read(piece[:min(pieceSize, length-sent)])
 		c.send(piece[:n])
 		sent += int64(n)
+	}
+	if sent == length { // the end of a body that passes may come with its last bytes
+		return sent, nil
 	}
 	return sent, err
 }
@@ -112,18 +116,7 @@ func seekIn(body *bodies.Reader) seeker {
 	if length, there := body.Progress(); there != length { // it may yet lose its file
 		return forwardIn(body)
 	}
-	return func(s span) (io.Reader, error) { return spanReader{body}, body.Start(s.from, s.to) }
-}
-
-// A spanReader trusts earlier checks of a file, as [conn.sendSpans] does. Otherwise each tiny range would cost the check of a block.
-type spanReader struct{ body *bodies.Reader }
-
-func (r spanReader) Read(p []byte) (int, error) {
-	next, err := r.body.Next(int64(len(p)))
-	if err != nil || next.File == nil {
-		return copy(p, next.Data), err
-	}
-	return next.File.ReadAt(p[:next.Length], next.At)
+	return func(s span) (io.Reader, error) { return body, body.Start(s.from, s.to) }
 }
 
 // startAt moves to the beginning of a part, and checks the file there. After an error the body is missing.

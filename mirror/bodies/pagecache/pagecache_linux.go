@@ -40,18 +40,6 @@ func Fetch(file *os.File, from, length int64) { advise(file, from, length, unix.
 // Drop evicts the pages of a part of a file, except those that are dirty or in use.
 func Drop(file *os.File, from, length int64) { advise(file, from, length, unix.FADV_DONTNEED) }
 
-// ReadOnce prepares a read that displaces nothing from the page cache. The kernel reads no further than
-// the part, and does not count its pages as used. If the part was not cached, restore drops it again.
-func ReadOnce(file *os.File, from, length int64) (restore func()) {
-	NoReadahead(file)
-	advise(file, from, length, unix.FADV_NOREUSE)
-	if cached, err := Has(file, from, length); cached || err != nil {
-		return func() {}
-	}
-	Fetch(file, from, length)
-	return func() { Drop(file, from, length) }
-}
-
 func advise(file *os.File, from, length int64, advice int) {
 	_ = Control(file, func(fd int) error { return unix.Fadvise(fd, from, length, advice) }) // reads work without it
 }

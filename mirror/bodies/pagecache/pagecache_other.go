@@ -15,6 +15,3 @@ func NoReadahead(*os.File) {}
 
 // Fetch does nothing here.
 func Fetch(*os.File, int64, int64) {}
-
-// ReadOnce does nothing here.
-func ReadOnce(*os.File, int64, int64) (restore func()) { return func() {} }
