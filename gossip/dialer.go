@@ -57,6 +57,7 @@ func (d *dialer) redial() {
 		d.post(protocol.Searched{All: all, Refused: d.refused(silent), Silent: silent, Seeking: d.seeking()})
 		select {
 		case <-tick.C:
+		case <-d.membersChanged: // Until the core hears that the search is over, a new node could unite the cluster with another.
 		case <-d.ctx.Done():
 			return
 		}

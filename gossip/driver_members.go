@@ -43,6 +43,10 @@ func (f *memberFile) write(to Log) error {
 func (d *driver) noteMembers(members []protocol.Member) {
 	d.members.set(members)
 	d.peers.keepOnly(d.members.has)
+	select {
+	case d.membersChanged <- struct{}{}:
+	default:
+	}
 	d.memberFile.set(protocol.AppendMembers(nil, members))
 	d.memberFile.unsaved = true
 	d.saveMembers()

@@ -46,6 +46,8 @@ type Node struct {
 	seeds  []*seed                            // one for each address of gossip.join
 	toMeet atomic.Pointer[[]protocol.Contact] // see [protocol.Core.ToMeet]
 
+	membersChanged chan struct{} // wakes the dialer; it has room for one
+
 	expects    atomic.Int64 // see [protocol.Core.Expects]
 	nonMembers nonMembers
 	outdated   outdated
@@ -79,6 +81,7 @@ func New(o Options) (*Node, error) {
 		n.seeds = append(n.seeds, &seed{address: address})
 	}
 	n.address.streamOpened = make(chan struct{}, 1)
+	n.membersChanged = make(chan struct{}, 1)
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	return n, nil
 }

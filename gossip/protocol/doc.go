@@ -115,6 +115,7 @@
 // common. A node takes the list of another cluster only if it has none or its own
 // is still forming, and only from a node at which it looks for its cluster. So
 // nodes that were started together and have begun two clusters end up in one.
+// A node that is still entering neither takes a second list nor keeps a cluster forming.
 // A cluster is established once its members have found each other at most of the
 // addresses at which they look, or after formFor. From then on only an operator's
 // order makes a member take such a list. Even then it hangs up if the dead members

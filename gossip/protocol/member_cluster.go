@@ -91,7 +91,7 @@ func (c *Core) hasFormed() bool {
 	if c.now-c.start >= formFor {
 		return true
 	}
-	seeks := func(p *peer) bool { return p.accepted && p.seeking }
+	seeks := func(p *peer) bool { return p.accepted && p.seeking && c.members[p.hello.Node].Counts() }
 	if c.formation.seeking || slices.ContainsFunc(c.peersInOrder, seeks) {
 		return false
 	}

@@ -28,7 +28,7 @@ func (c *Core) admitList(p *peer, s State) bool {
 	switch {
 	case theirs == unattached, c.sharesCluster(s.Members):
 		return true
-	case !p.ordered && (own == established || !wanted):
+	case !p.ordered && (own == established || c.isEntering() || !wanted):
 		c.closeNonMember(p, ReasonForeign)
 	case c.mergeWaits(s):
 		c.closeNonMember(p, ReasonStranded)
@@ -37,6 +37,10 @@ func (c *Core) admitList(p *peer, s State) bool {
 	}
 	return false
 }
+
+// isEntering reports whether this node has found a cluster that is about to let it in. Only the members
+// know whether that cluster still looks for the rest of its nodes, so the newcomer brings it no other.
+func (c *Core) isEntering() bool { return !c.entry.done && c.mayEnter() }
 
 // sharesCluster reports whether a list is of this node's cluster. Two clusters may have
 // barred the same key, and all have the same floor.

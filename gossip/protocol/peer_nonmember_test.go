@@ -77,3 +77,30 @@ func TestAnUnsyncedNonMemberUnitesOnlyIfTheMajorityHolds(t *testing.T) {
 		}
 	}
 }
+
+func TestANewNodeThatFindsTwoClustersDoesNotUniteThem(t *testing.T) {
+	c := newCluster(t)
+	other := c.start(9, protocol.Config{Members: []protocol.Member{row(7, 1), row(8, 1), row(9, 1)}})
+	founder := c.start(1, protocol.Config{Cluster: 101})
+	founder.step(protocol.Searched{Seeking: true})
+	c.run(second)
+	fellow := c.start(2, protocol.Config{Join: true, Alone: protocol.Forever, Cluster: 102})
+	c.connect(fellow, founder)
+	c.run(3 * second)
+	fellow.step(protocol.Searched{})
+	c.run(second)
+
+	// The newcomer arrives just as the founder notices that it has found its fellows.
+	newcomer := c.start(3, protocol.Config{Join: true, Alone: protocol.Forever, Cluster: 103})
+	newcomer.step(protocol.Searched{Seeking: true})
+	for _, n := range []*node{founder, fellow, other} {
+		c.connect(newcomer, n)
+	}
+	c.then(func() { c.then(func() { founder.step(protocol.Searched{}) }) }) // after the first frames
+	c.run(second)
+	c.connect(newcomer, other)
+	c.run(second)
+	if founder.lists(other) || other.lists(founder) || !founder.lists(newcomer) {
+		t.Errorf("one cluster has %+v, and the other %+v", founder.core.Members(), other.core.Members())
+	}
+}
