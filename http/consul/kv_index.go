@@ -33,7 +33,7 @@ func newKeyView(entries consulkv.Snapshot, from *registry.Answer) keyView {
 	return v
 }
 
-// listBits are the bits of a list's index that come from the hash of its keys.
+// listBits are the bits of a list's index that come from its keys, see [keyView.mark].
 // Above them is Consul's index of the record. That alone would move with keys
 // outside of the list, and the last write to the list does not move with a deletion.
 // The index keeps the 14 digits of LuaJIT until Consul has had 900 million changes.
@@ -42,9 +42,16 @@ const (
 	listMask = 1<<listBits - 1
 )
 
+// mark returns the low bits of a list's index. A list without a newer write than the client knows of can
+// differ from the client's only by deletions, which the number of its keys shows. The hash is for a
+// Consul that was restored, and for a node that is behind.
+func (v *keyView) mark() uint64 {
+	return uint64(uint8(len(v.entries)))<<8 | uint64(uint8(v.hash))
+}
+
 // knows reports whether the client's index is that of the same list, from any node.
 func (q *keyQuery) knows(v *keyView) bool {
-	return q.index >= leastOwnIndex && q.index&listMask == v.hash&listMask && v.modified <= (q.index-leastOwnIndex)>>listBits
+	return q.index >= leastOwnIndex && q.index&listMask == v.mark() && v.modified <= (q.index-leastOwnIndex)>>listBits
 }
 
 // keyIndex returns the index that the client gets. For a single key it is Consul's
@@ -59,7 +66,7 @@ func (q *keyQuery) keyIndex(v *keyView) uint64 {
 	case q.knows(v):
 		return q.index
 	}
-	return leastOwnIndex + v.snapshot<<listBits + v.hash&listMask
+	return leastOwnIndex + v.snapshot<<listBits + v.mark()
 }
 
 // isAheadOf reports whether the client may have newer keys than the view. Consul's indexes cannot be
