@@ -119,15 +119,23 @@ func (c *Catalog) unregistered(ctx context.Context, name string, card *agentCard
 	if err != nil || !bytes.Equal(withoutNulls(published), withoutNulls(body)) {
 		return false, unlessUnsupported(err)
 	}
-	// The only instance may have registered the address that it has published.
+	// The only instance may have registered the address that it has published. Others may be of other versions.
+	answered := false
 	for _, srv := range endpointsOf(name, card.Version) {
 		st, err := c.source.ask(ctx, srv)
-		var hosts []json.RawMessage
-		if err != nil || json.Unmarshal(st.hosts, &hosts) != nil || len(hosts) > 0 {
-			return false, unlessUnsupported(err)
+		if unlessUnsupported(err) != nil {
+			return false, err
+		}
+		if err != nil {
+			continue // this Nacos may use another of the names
+		}
+		answered = true
+		var replicas []replica
+		if json.Unmarshal(st.hosts, &replicas) != nil || slices.ContainsFunc(replicas, card.names) {
+			return false, nil
 		}
 	}
-	return true, nil
+	return answered, nil
 }
 
 // unlessUnsupported returns nil if an error says that the server does not have what

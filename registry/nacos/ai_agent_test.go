@@ -3,6 +3,7 @@ package nacos_test
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/edgecache/edgecache/internal/model/addresses"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/nacos"
 )
 
 // Nacos calls another of the registered addresses the main one in each answer.
@@ -72,4 +74,33 @@ func TestAPublishedAddressIsAFallbackUntilItIsRegistered(t *testing.T) {
 		"metadata": {`{"__nacos.agent.endpoint.path__":"/a2a","__nacos.agent.endpoint.transport__":"JSONRPC","__nacos.agent.endpoint.supportTls__":"true"}`},
 	})
 	marked(addresses.Registered)
+}
+
+func TestTheVersionsOfAnAgentShareAServiceInNacos33(t *testing.T) {
+	for _, c := range []struct {
+		agent, service, ip string
+		want               addresses.Mark
+	}{
+		{"my-taxi", "rad-my-taxi-a2a", "10.2.3.1", addresses.Registered},
+		{"my-taxi_2", "rad-enc-my-045taxi-0952-a2a", "10.2.3.1", addresses.Registered},
+		{"my-taxi", "rad-my-taxi-a2a", "10.2.3.2", addresses.Fallback}, // of another version
+	} {
+		web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			const at = `"url":"https://10.2.3.1:81/a2a"`
+			data := "[]"
+			switch {
+			case strings.HasSuffix(r.URL.Path, "/v3/admin/ai/a2a"):
+				data = fmt.Sprintf(`{"name":%q,"version":"1.0.0","protocolVersion":"0.3.0","preferredTransport":"JSONRPC","registrationType":"SERVICE",`+
+					`%s,"additionalInterfaces":[{%[2]s,"transport":"JSONRPC"}]}`, c.agent, at)
+			case r.URL.Query().Get("serviceName") == c.service:
+				data = fmt.Sprintf(`[{"ip":%q,"port":81,"healthy":true,"enabled":true}]`, c.ip)
+			}
+			fmt.Fprintf(w, `{"code":0,"data":%s}`, data)
+		}))
+		t.Cleanup(web.Close)
+		catalog := openCatalog(t, registry.KindAgent, nacos.Options{Address: registry.Strings{web.URL}, Transport: "http"})
+		if got := addresses.Of(find(t, catalog, c.agent)); got != c.want {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
 }

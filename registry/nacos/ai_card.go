@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/edgecache/edgecache/internal/model/nacosmeta"
@@ -45,6 +47,22 @@ func (c *agentCard) mayBeRegistered() bool {
 	return c.RegistrationType == nacosmeta.ByService && slices.ContainsFunc(c.interfaces(), func(raw json.RawMessage) bool {
 		var at string
 		return json.Unmarshal(interfaceOf(raw).URL, &at) == nil && (c.URL == "" || at == c.URL)
+	})
+}
+
+// A replica is an instance that has registered an address of an agent.
+type replica struct {
+	IP   string
+	Port int
+}
+
+// names reports whether the card has the address of a replica.
+func (c *agentCard) names(r replica) bool {
+	return slices.ContainsFunc(c.interfaces(), func(raw json.RawMessage) bool {
+		var at string
+		_ = json.Unmarshal(interfaceOf(raw).URL, &at) // what is no text names no host
+		u, err := url.Parse(at)
+		return err == nil && u.Hostname() == strings.Trim(r.IP, "[]") && (u.Port() == "" || u.Port() == strconv.Itoa(r.Port))
 	})
 }
 

@@ -3,16 +3,25 @@ package nacos
 import (
 	"cmp"
 	"fmt"
-	"slices"
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf16"
 )
 
-// endpointsOf returns the services that may have the addresses of a version of an agent. Nacos
-// may escape its name there, unless that has only letters and some punctuation.
-func endpointsOf(agent, version string) []service {
-	const group = "agent-endpoints"
+// endpointsOf returns the services that may have the addresses of a version of an agent. Up to 3.2,
+// Nacos has one for each version. Since 3.3, all versions share one, unless Nacos is set to the former names.
+func endpointsOf(agent, version string) (all []service) {
+	for _, name := range append(namesOfVersion(agent, version), nameOfAllVersions(agent)) {
+		if !strings.ContainsFunc(name, unicode.IsSpace) {
+			all = append(all, service{"agent-endpoints", name})
+		}
+	}
+	return all
+}
+
+// namesOfVersion has two names if Nacos may escape the agent's, which it does unless that has only letters and some punctuation.
+func namesOfVersion(agent, version string) []string {
 	var escaped []byte
 	for _, unit := range utf16.Encode([]rune(agent)) {
 		if r := rune(unit); unicode.IsLetter(r) || strings.ContainsRune("-.:", r) {
@@ -21,11 +30,21 @@ func endpointsOf(agent, version string) []service {
 			escaped = fmt.Appendf(escaped, "_%03d", r)
 		}
 	}
-	all := []service{{group, agent + "::" + version}}
+	names := []string{agent + "::" + version}
 	if string(escaped) != agent {
-		all = append(all, service{group, "____:" + string(escaped) + "::" + version})
+		names = append(names, "____:"+string(escaped)+"::"+version)
 	}
-	return slices.DeleteFunc(all, func(s service) bool { return strings.ContainsFunc(s.name, unicode.IsSpace) })
+	return names
+}
+
+var notAlphanumeric = regexp.MustCompile(`[^A-Za-z0-9]`)
+
+// nameOfAllVersions escapes an agent's name if that has more than letters, digits and hyphens, and then its hyphens too.
+func nameOfAllVersions(agent string) string {
+	if notAlphanumeric.MatchString(strings.ReplaceAll(agent, "-", "")) {
+		agent = "enc-" + notAlphanumeric.ReplaceAllStringFunc(agent, func(c string) string { return fmt.Sprintf("-%03d", c[0]) })
+	}
+	return "rad-" + agent + "-a2a"
 }
 
 func (*Catalog) agentServices(name string, e edition) []service {

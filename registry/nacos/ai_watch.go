@@ -149,7 +149,9 @@ func (p *poller) replicas() map[service][]string {
 		for i, e := range editions {
 			if e.latest || i >= len(editions)-pushedVersions {
 				for _, srv := range p.catalog.kind.services(p.catalog, name, e) {
-					names[srv] = append(names[srv], name)
+					if !slices.Contains(names[srv], name) { // versions may share a service
+						names[srv] = append(names[srv], name)
+					}
 				}
 			}
 		}
