@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/addresses"
+	"github.com/edgecache/edgecache/internal/model/mcpconfig"
 	"github.com/edgecache/edgecache/internal/model/nacosmeta"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/serverjson"
@@ -132,6 +133,11 @@ func (s *mcpServer) element(name string, e edition, secrets bool) ([]byte, error
 	if len(s.Repository) > 0 && s.Repository[0] == '{' {
 		srv.Repository = withoutNulls(s.Repository)
 	}
+	if !secrets {
+		if err := s.dropSecrets(); err != nil {
+			return nil, err
+		}
+	}
 	srv.Packages, srv.Remotes = s.packages(), s.remotes()
 	official.Status, official.IsLatest = s.status(), e.latest
 	if _, err := time.Parse(time.RFC3339, e.updated); err == nil {
@@ -139,6 +145,41 @@ func (s *mcpServer) element(name string, e edition, secrets bool) ([]byte, error
 	}
 	out.Meta.Nacos = metaOf(s, e.body, secrets)
 	return marshal(out)
+}
+
+// dropSecrets takes the secrets out of the packages and the headers, by the rules for a server.json.
+func (s *mcpServer) dropSecrets() error {
+	for i, p := range s.Packages {
+		var err error
+		if s.Packages[i], err = mcpconfig.WithoutSecrets(withoutNulls(p)); err != nil {
+			return err
+		}
+	}
+	for _, endpoints := range [][]mcpEndpoint{s.FrontendEndpoints, s.BackendEndpoints} {
+		for i := range endpoints {
+			if err := endpoints[i].dropSecrets(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (e *mcpEndpoint) dropSecrets() error {
+	if len(e.Headers) == 0 {
+		return nil
+	}
+	part, err := marshal(remote{Headers: e.Headers})
+	if err != nil {
+		return err
+	}
+	if part, err = mcpconfig.WithoutSecrets(withoutNulls(part)); err != nil {
+		return err
+	}
+	var hidden remote
+	err = unmarshal(part, &hidden)
+	e.Headers = hidden.Headers
+	return err
 }
 
 // marshal writes JSON as people write it: with & and < as they are.

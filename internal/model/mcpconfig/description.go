@@ -3,6 +3,7 @@ package mcpconfig
 import (
 	"cmp"
 	"errors"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -34,6 +35,20 @@ func description(v any) Server {
 	hide(server)
 	hide(meta)
 	return entry(name, server, meta)
+}
+
+// WithoutSecrets returns a part of a server.json, such as a package, without what may be secret.
+// A part without secrets keeps its bytes.
+func WithoutSecrets(part []byte) ([]byte, error) {
+	given, err := decode(part)
+	if err != nil {
+		return nil, err
+	}
+	hidden, _ := decode(part) // a copy, since hide changes its argument
+	if hidden = hide(hidden); reflect.DeepEqual(hidden, given) {
+		return part, nil
+	}
+	return encode(hidden)
 }
 
 // hide takes the secrets out of a part of a server.json, and returns it.

@@ -26,10 +26,8 @@ type object = map[string]any
 
 // Read returns the servers in a JSON file. ok is false if the file has another form.
 func Read(data []byte) (servers []Server, ok bool) {
-	var file any
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.UseNumber()
-	if d.Decode(&file) != nil {
+	file, err := decode(data)
+	if err != nil {
 		return nil, false
 	}
 	top, _ := file.(object)
@@ -121,14 +119,28 @@ func entry(name string, server, meta object) Server {
 			meta[official].(object)["status"] = status
 		}
 	}
+	text, err := encode(struct {
+		Server object `json:"server"`
+		Meta   object `json:"_meta"`
+	}{server, meta})
+	return Server{Name: name, Entry: text, Err: err}
+}
+
+// decode keeps numbers as they are written.
+func decode(data []byte) (v any, err error) {
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.UseNumber()
+	err = d.Decode(&v)
+	return v, err
+}
+
+// encode leaves & and < as they are.
+func encode(v any) ([]byte, error) {
 	var out bytes.Buffer
 	e := json.NewEncoder(&out)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(struct {
-		Server object `json:"server"`
-		Meta   object `json:"_meta"`
-	}{server, meta}); err != nil {
-		return Server{Name: name, Err: err}
+	if err := e.Encode(v); err != nil {
+		return nil, err
 	}
-	return Server{Name: name, Entry: bytes.TrimSpace(out.Bytes())}
+	return bytes.TrimSpace(out.Bytes()), nil
 }
