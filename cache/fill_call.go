@@ -67,7 +67,7 @@ func (fs *fills) askOwnerOrSource(ctx context.Context, f *flight, h holding) (r 
 		return r, asOf, false
 	}
 	purged := h.invalidated == registry.ModeHard // a write may show that the registry is back
-	if !purged && f.up.health.Status(fs.now()).Lost && fs.peers.ownerReaches(f.up, f.key.Name) {
+	if !purged && !f.mayWorkOnce(h) && f.up.health.Status(fs.now()).Lost && fs.peers.needsOwner(f) {
 		return fs.askOwnerOnly(ctx, f, h, f.up.unreached())
 	}
 	if f.up.polled {

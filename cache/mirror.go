@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/precedence"
+	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/mirror"
@@ -208,7 +209,55 @@ func (m *mirrorMode) askBeyondOwner(ctx context.Context, f *flight, h holding) (
 	if r, asOf, ok := m.replicator.ask(ctx, f, h); ok {
 		return r, asOf
 	}
+	if !f.direct && f.mayWorkOnce(h) && m.peers.needsOwner(f) {
+		return m.askOriginBeforeOwner(ctx, f, h)
+	}
 	return m.askSource(ctx, f, h.have)
+}
+
+// mayWorkOnce reports whether a client waits for a response of which this node knows nothing. The first request
+// for that must be this node's own, because an owner hands on only what is fresh.
+func (f *flight) mayWorkOnce(h holding) bool { return f.up.can.Exact && f.insists && !h.known }
+
+// headStart lets a member's request reach the origin before that of the owner.
+const headStart = 250 * time.Millisecond
+
+// trustsRefusalAt returns when the origin counts as silent to this node. Until then, it may only have refused the owner for being second.
+func (f *flight) trustsRefusalAt() time.Duration { return f.started + mirror.LeastFallbackTimeout }
+
+// askOriginBeforeOwner is for a member that seems to have lost the origin, and may be wrong about that.
+func (m *mirrorMode) askOriginBeforeOwner(ctx context.Context, f *flight, h holding) (reply, registry.Position) {
+	ofOrigin, leaveOrigin := context.WithCancel(ctx)
+	ofOwner, leaveOwner := context.WithCancel(ctx)
+	defer leaveOwner()
+	var owners reply
+	var ownersAsOf registry.Position
+	copied, done := false, make(chan struct{})
+	hedge := time.AfterFunc(headStart, func() {
+		defer close(done)
+		if f.client.Answered() {
+			return
+		}
+		owners, ownersAsOf, copied = m.askFailoverOwner(ofOwner, f, h)
+		if copied && mirror.IsNegative(owners.rec) {
+			_ = retry.Sleep(ofOrigin, f.trustsRefusalAt()-m.now()) // it ends early with this node's own call
+		}
+		if copied && !f.client.Answered() {
+			leaveOrigin()
+		}
+	})
+	r, asOf := m.askSource(ofOrigin, f, h.have)
+	leaveOrigin()
+	if r.err == nil {
+		leaveOwner()
+	}
+	if !hedge.Stop() {
+		<-done
+	}
+	if r.err != nil && copied {
+		return owners, ownersAsOf
+	}
+	return r, asOf
 }
 
 func (m *mirrorMode) callAdapter(ctx context.Context, f *flight, have *registry.Record) (*registry.Record, error) {
@@ -346,7 +395,7 @@ func (via memberRoute) fetch(ctx context.Context, f *flight, h holding) (reply, 
 		r, asOf = via.askSource(ctx, f, h.have)
 	}
 	unreached := r.err != nil && !r.err.NameOnly
-	if unreached && !via.wouldGoUnread(f) && via.mayFailOver(ctx, f, r.err) {
+	if unreached && !f.delegated.Load() && !via.wouldGoUnread(f) && via.mayFailOver(ctx, f, r.err) {
 		other, known, ok := via.askFailoverOwner(ctx, f, h)
 		if ok {
 			return other, known

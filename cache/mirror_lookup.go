@@ -215,7 +215,11 @@ func (l *httpLookup) await(ctx context.Context, flight *flight, f *found) (ended
 		if !mayServe || flight.client.Answered() {
 			return forever
 		}
-		return now + l.u.health.Silence.Next(now, l.waitFor(flight, best))
+		at := now + l.u.health.Silence.Next(now, l.waitFor(flight, best))
+		if flight.delegated.Load() && best != nil && mirror.IsNegative(best) {
+			return max(at, flight.trustsRefusalAt())
+		}
+		return at
 	}
 	for next := flight.started + step; !l.fills.await(ctx, flight, min(next, due(l.now()), l.until)); {
 		now := l.reevaluate()

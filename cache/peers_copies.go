@@ -301,7 +301,7 @@ func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, a
 	if since := time.Duration(f.since.Load()); since > 0 && (a.Younger < 0 || ps.now()-since < a.Younger) {
 		a.Younger = max(ps.now()-since, 0)
 	}
-	needy := f.delegated.Load() || !f.up.reaches() && ps.ownerReaches(f.up, f.key.Name)
+	needy := f.delegated.Load() || ps.needsOwner(f) && !f.mayWorkOnce(h)
 	wantsFetch := h.known || needy
 	noSpare := h.forClient && f.up.watchesEach()
 	if a.Younger < 0 && (noSpare || f.up.can.Exact && wantsFetch) {
@@ -339,6 +339,11 @@ func (ps *peers) askOwner(ctx context.Context, f *flight, h holding) (r reply, a
 		}
 	}
 	return r, 0, false
+}
+
+// needsOwner reports whether this node seems not to reach a flight's registry, while the owner of the name does.
+func (ps *peers) needsOwner(f *flight) bool {
+	return !f.up.reaches() && ps.ownerReaches(f.up, f.key.Name)
 }
 
 var errFailsOwner = errors.New("the origin fails for the member that owns the URL")
