@@ -403,22 +403,50 @@ func TestAFullDiskTakesABodyWithoutLengthThatIsKnownToEnd(t *testing.T) {
 }
 
 func TestAStreamOfRecordsWithACopyDoesNotWaitForItsSecondRecord(t *testing.T) {
+	for name, row := range map[string]struct{ mediaType, copied, first string }{
+		"lines of JSON":       {"application/x-ndjson", "{}\n", "{}\n"},
+		"JSON":                {"application/json", "{}\n", `{"type": "ADDED"}` + "\n"},
+		"JSON without events": {"application/json", "{}\n{}\n", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var pauses atomic.Bool
+			n := start(t, func(w http.ResponseWriter, r *http.Request) {
+				sent := row.copied
+				if pauses.Load() {
+					sent = row.first
+				}
+				answers(sent, "Content-Type: "+row.mediaType)(w, r)
+				w.(http.Flusher).Flush()
+				if pauses.Load() {
+					<-r.Context().Done()
+				}
+			}, func(c *config) { c.mirror.Timeout = time.Hour })
+			n.expectBody(row.copied, "GET /events")
+			pauses.Store(true)
+			c := n.dial().send(head("GET /events"))
+			defer c.Close()
+			resp, got := c.begin("GET"), make([]byte, len(row.first))
+			if _, err := io.ReadFull(resp.Body, got); err != nil || string(got) != row.first || resp.ContentLength >= 0 {
+				t.Errorf("%v, %q, %v", resp.Header, got, err)
+			}
+		})
+	}
+}
+
+func TestADocumentOfJSONThatHangsInItsMiddleGetsItsCopy(t *testing.T) {
 	t.Parallel()
-	const first = "{}\n"
-	var pauses atomic.Bool
+	const whole = `{"items": [{}, {}]}`
+	var hangs atomic.Bool
 	n := start(t, func(w http.ResponseWriter, r *http.Request) {
-		answers(first, "Content-Type: application/x-ndjson")(w, r)
+		answers(whole[:13], "Content-Type: application/json")(w, r)
 		w.(http.Flusher).Flush()
-		if pauses.Load() {
+		if hangs.Load() {
 			<-r.Context().Done()
 		}
-	}, func(c *config) { c.mirror.Timeout = time.Hour })
-	n.expectBody(first, "GET /events")
-	pauses.Store(true)
-	c := n.dial().send(head("GET /events"))
-	defer c.Close()
-	resp := c.begin("GET")
-	if _, err := io.ReadFull(resp.Body, make([]byte, len(first))); err != nil || resp.ContentLength >= 0 {
-		t.Errorf("%v, %v", resp.Header, err)
-	}
+		_, _ = io.WriteString(w, whole[13:])
+	}, func(c *config) { c.mirror.Timeout = 2 * time.Second })
+	n.expectBody(whole, "GET /items")
+	hangs.Store(true)
+	n.expectBody(whole, "GET /items")
 }

@@ -123,8 +123,28 @@ func endsWithConnection(resp *http.Response) bool {
 
 var errCut = errors.New("the body ends in the middle")
 
-func isJSON(h http.Header) bool {
-	return h["Content-Encoding"] == nil && (mirror.MediaType(h) == "application/json" || strings.HasSuffix(mirror.MediaType(h), "+json"))
+func isJSON(h http.Header) bool { return h["Content-Encoding"] == nil && isTypedJSON(h) }
+
+func isTypedJSON(h http.Header) bool {
+	return mirror.MediaType(h) == "application/json" || strings.HasSuffix(mirror.MediaType(h), "+json")
+}
+
+// beginsWithValues reports whether a body begins with so many whole values of JSON.
+func beginsWithValues(body io.Reader, packed bool, count int) bool {
+	if packed {
+		plain, err := gzip.NewReader(body)
+		if err != nil {
+			return false
+		}
+		body = io.LimitReader(plain, bodies.Short)
+	}
+	values := json.NewDecoder(body)
+	for range count {
+		if values.Decode(new(json.RawMessage)) != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // provesWhole returns nil if a body of gzip or JSON shows by itself that it is whole, [errCut] if

@@ -61,7 +61,7 @@ func (f *fetch) receive(ctx context.Context, resp *http.Response, fresh bool) (c
 	if err != nil {
 		return content{}, "", err
 	}
-	document, err := f.gather(ctx, download, max(timeout-time.Since(began), timeout/2), unframed, mayFallBack)
+	document, err := f.gather(ctx, download, resp, max(timeout-time.Since(began), timeout/2), mayFallBack)
 	if err == nil && document == nil {
 		download.Release() // the cache takes a hold of its own
 		return content{body: mirror.Body{ID: in.ID, Length: in.Length}}, "", nil
@@ -148,15 +148,38 @@ func readShort(store *bodies.Store, in *bodies.Incoming, timeout time.Duration, 
 
 // gather returns a short body that comes quickly, or nil for one that the cache must follow. A body whose
 // end nothing marks gets no record until it has proved whole, or other nodes would keep what may be a half.
-func (f *fetch) gather(ctx context.Context, download *bodies.Download, timeout time.Duration, unframed, mayFallBack bool) ([]byte, error) {
-	switch done, err := download.Gather(ctx, timeout, mayFallBack); {
+func (f *fetch) gather(ctx context.Context, download *bodies.Download, resp *http.Response, timeout time.Duration, mayFallBack bool) ([]byte, error) {
+	done, err := download.Gather(ctx, timeout, false)
+	if !done && err == nil && mayFallBack && !f.pausesBetweenValues(download, resp) {
+		done, err = download.Gather(ctx, 0, true)
+	}
+	switch {
 	case done:
 		return download.Wait(context.WithoutCancel(ctx))
-	case err == nil && unframed:
+	case err == nil && endsWithConnection(resp):
 		return nil, bodies.ErrUnproven
 	default:
 		return nil, err
 	}
+}
+
+// pausesBetweenValues reports whether an unfinished body is a stream of records that is typed as one document of JSON, as
+// the watches of Kubernetes and Docker are. Either it has a whole value already, or its copy has several.
+func (f *fetch) pausesBetweenValues(download *bodies.Download, resp *http.Response) bool {
+	if resp.ContentLength >= 0 || !isTypedJSON(resp.Header) {
+		return false
+	}
+	if beginsWithValues(bytes.NewReader(f.held.Document), f.heldHead.Gzip, 2) {
+		return true
+	}
+	body, err := download.Open()
+	if err != nil {
+		return false
+	}
+	defer body.Close()
+	body.ForMember() // so that its leaving ends no download
+	_, there := body.Progress()
+	return beginsWithValues(io.LimitReader(body, min(there, bodies.Short)), mirror.IsGzip(resp.Header), 1)
 }
 
 // checkOf returns the test that the whole body of a response must pass, or nil.
