@@ -47,7 +47,7 @@ type call struct {
 	waited         bool            // a face waits for a change: its further lookups are not noted as reads
 	stale          bool            // one of the lists or of the many lookups of a face was stale
 	hasReadThrough bool            // so no freeze may hide what the registry has said
-	unsteady       bool            // a filter may judge one of its lookups otherwise later
+	unsteady       bool            // one of its lookups may end otherwise later, as by a filter, and nothing will announce that
 	away           bool            // the request waits without its handler
 	judged         judgement       // the value of query.Select.Expr, if there is one; not cleared after the request
 	result         registry.Result

@@ -290,6 +290,9 @@ func (c *call) Await(to registry.Subscribe, wait time.Duration, look func() (cha
 	})
 }
 
+// LookAgain implements [face.Call].
+func (c *call) LookAgain() { c.unsteady = true }
+
 // Document implements [face.Call].
 func (c *call) Document(rec *registry.Record, version int) (document []byte, mediaType string, err error) {
 	document, mediaType, unfiltered, err := c.port.server.reader.document(c, rec, version)

@@ -44,7 +44,7 @@ func (s *Server) block(c *call) error {
 		c.judged.look = time.Time{} // a client that has closed only its own side gets an answer that takes little work
 		err := s.resolve(ctx, &c.query, c, &c.result)
 		s.builders.build(&c.result.Answer)
-		c.unsteady = c.result.Selection.Unsteady
+		c.unsteady = c.result.Selection.Unsteady || err == nil && c.isAhead() // see [call.LookAgain]
 		return c.unchanged(err), err
 	})
 	if err == nil && c.isAhead() {

@@ -126,7 +126,7 @@ func (a *api) all(c face.Call, q query, route string, begin func(listing) face.B
 	}
 	v, err := face.ViewOf(c, wanted)
 	if wait := q.patienceFor(v.Index, &v.Live); err == nil && wait > 0 {
-		v, err = awaitView(c, wanted, v, wait)
+		v, err = q.awaitView(c, wanted, v, wait)
 	}
 	if err == nil && q.isAhead(v.Index, &v.Live) {
 		err = blocking.ErrBehind
@@ -140,11 +140,19 @@ func (a *api) all(c face.Call, q query, route string, begin func(listing) face.B
 // awaitView waits until a view has another index than known. If lists are all that
 // it takes, the client follows no service, so none is kept fresh for its sake. The
 // wait then also ends when the view needs more.
-func awaitView(c face.Call, wanted *face.ViewQuery, known face.View, wait time.Duration) (v face.View, err error) {
+func (q *query) awaitView(c face.Call, wanted *face.ViewQuery, known face.View, wait time.Duration) (v face.View, err error) {
 	to := registry.Subscribe{Prefix: new(""), Kind: registry.KindService, Lists: known.Listed}
 	err = c.Await(to, wait, func() (changed bool, err error) {
 		v, err = face.ViewOf(c, wanted)
-		return err == nil && (v.Index != known.Index || known.Listed && !v.Listed), err
+		if err != nil {
+			return false, err
+		}
+		isAhead := q.isAhead(v.Index, &v.Live)
+		if isAhead {
+			c.LookAgain()
+		}
+		isConfirmed := q.isAhead(known.Index, &known.Live) && !isAhead
+		return v.Index != known.Index || isConfirmed || known.Listed && !v.Listed, nil
 	})
 	return v, err
 }

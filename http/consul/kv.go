@@ -136,7 +136,11 @@ func (a *api) key(c face.Call, q *keyQuery) error {
 		to := registry.Subscribe{Registry: q.record.Registry, Names: []string{q.record.Name}, Kind: registry.KindKeys}
 		if err := c.Await(to, wait, func() (changed bool, err error) {
 			v, err = a.viewKeys(c, q)
-			return err != nil || (v.hash != known || wasAhead) && !q.isAheadOf(&v), err
+			if err == nil && q.isAheadOf(&v) {
+				c.LookAgain()
+				return false, nil
+			}
+			return err != nil || v.hash != known || wasAhead, err
 		}); err != nil {
 			return keyFailure(err)
 		}

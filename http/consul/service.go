@@ -152,7 +152,11 @@ func await(c face.Call, q query, known uint64, wasAhead bool, wait time.Duration
 			return false, err
 		}
 		index := q.serviceIndex(out.Index, err == nil)
-		return (index != known || wasAhead) && !q.isAhead(index, &out.Answer), err
+		if q.isAhead(index, &out.Answer) {
+			c.LookAgain()
+			return false, err
+		}
+		return index != known || wasAhead, err
 	})
 	return out, err
 }

@@ -96,6 +96,9 @@ type Call interface {
 	// not exist is no failure. Await returns the last error of look. The strings
 	// in to must outlive the call.
 	Await(to registry.Subscribe, wait time.Duration, look func() (changed bool, err error)) error
+	// LookAgain is for a look that holds a stale record back. Await then repeats it now and then, because
+	// nothing announces that the registry has confirmed a record.
+	LookAgain()
 
 	// Forward lets another server answer. send gets the request as it came, except
 	// for what concerns only the connection or this node, and its context ends when
