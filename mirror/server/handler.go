@@ -103,6 +103,10 @@ func (c *conn) answerByHandler() error {
 	}
 	defer c.chain.room.empty()
 	known := c.chain.recall(a)
+	if r := known.result; r != nil && r.verdict == nil && c.mayLackRange(r.head.Status, r.passed(known.inputs)) {
+		known.release()
+		known = recalled{}
+	}
 	if known.result != nil && known.fresh {
 		known.count(a)
 		known.release()
@@ -113,7 +117,12 @@ func (c *conn) answerByHandler() error {
 		known, c.chain.inputs = recalled{}, nil
 	}
 	known.release()
-	return c.finishResult(c.runHandler(a.detached(), known))
+	err = c.runHandler(a.detached(), known)
+	if err == errNeedsRange {
+		a.passesRange = true
+		err = c.runHandler(a.detached(), recalled{})
+	}
+	return c.finishResult(err)
 }
 
 // finishResult does what [conn.answerWith] has left.
@@ -171,6 +180,10 @@ func (c *conn) runHandler(a *asker, known recalled) error {
 	switch {
 	case err != nil:
 		return err
+	case !a.passesRange && c.mayLackRange(result.Status, r.passed(c.chain.inputs)) && mayRunAgain(result, c.chain.inputs):
+		return errNeedsRange
+	case a.passesRange && takesPartForWhole(result.Status, c.chain.inputs):
+		return refuse(http.StatusBadGateway, "the origin sends this body only in ranges, and the handler %q does not pass a range on", c.chain.handler.Name)
 	case streamed != nil:
 		return c.sendStreamed(k, streamed, r.passed(c.chain.inputs))
 	}

@@ -36,6 +36,7 @@ type asker struct {
 	gzip, hasBody  bool
 	handshake      bool // of a WebSocket
 	trial          bool // see [web.Sample]
+	passesRange    bool // its fetches inherit the range, see [errNeedsRange]
 
 	purgedAt registry.Position // of the mirror, as [chain.recall] has found it; so a call that a purge overtakes leaves no result
 }
@@ -230,7 +231,8 @@ func (a *asker) appendFields(dst mirror.Fields, o *order) mirror.Fields {
 	if o.inherits {
 		reads := o.method == http.MethodGet || o.method == http.MethodHead || o.posts || o.cached != nil
 		for _, f := range a.fields {
-			ofResult := reads && narrows(f.Name) && (f.Name != "Range" || isOfBytes(f.Value))
+			ofOrigin := a.passesRange && (f.Name == "Range" || f.Name == "If-Range") || f.Name == "Range" && !isOfBytes(f.Value)
+			ofResult := reads && narrows(f.Name) && !ofOrigin
 			ofMirror := isOfTransfer(f.Name) || isOfNode(f.Name)
 			if !ofResult && !ofMirror && !o.replaces(f.Name) {
 				dst = append(dst, f)

@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"io"
 	"net/http"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/model/traffic"
+	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/internal/netio/headers"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
@@ -134,6 +136,26 @@ func (k *call) fetchRange(r *request, resp *http.Response, from *input) bool {
 		resp.Header["Content-Type"] = part.Header["Content-Type"]
 	}
 	return true
+}
+
+// errNeedsRange says that a handler has passed on a refusal which may only be due to the missing range. It then runs again,
+// and its fetches inherit the range. To send the origin's part in place of its result would skip what it does to content.
+var errNeedsRange = errors.New("the origin may send the body only in ranges")
+
+// mayLackRange reports whether a result with this status passes on such a refusal. from is the input that has its body, or nil.
+func (c *conn) mayLackRange(status int, from *input) bool {
+	isRanged := c.request.method == http.MethodGet && c.request.has("Range") && !asksForItems(&c.request)
+	return isRanged && refusesWholeBody(status) && from != nil && from.order.inherits
+}
+
+// mayRunAgain reports whether a call has only read.
+func mayRunAgain(made *web.Result, inputs []*input) bool {
+	return made.Done == nil && !slices.ContainsFunc(inputs, func(in *input) bool { return in.order.method != http.MethodGet })
+}
+
+// takesPartForWhole reports whether a handler has made a whole response of a range.
+func takesPartForWhole(status int, inputs []*input) bool {
+	return status == http.StatusOK && slices.ContainsFunc(inputs, func(in *input) bool { return in.Status == http.StatusPartialContent })
 }
 
 // isSameVersion reports whether nothing in the header of a range contradicts that of a whole body, or its length, which may be -1.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgecache/edgecache/internal/model/web"
 	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/mirror"
 )
@@ -121,15 +122,7 @@ func TestRangesThatAddUpToABodyRenewItsCopy(t *testing.T) {
 func TestTheOriginCutsARangeOfABodyThatItRefusesAsAWhole(t *testing.T) {
 	for _, status := range []int{400, 403, 413} {
 		for _, rule := range []mirror.Rule{{Path: "/other"}, {Path: "*", Content: mirror.ContentFile}} {
-			n := start(t, func(w http.ResponseWriter, r *http.Request) {
-				if r.Header["Range"] == nil || r.URL.Path == "/refused" {
-					w.WriteHeader(status)
-					return
-				}
-				w.Header().Set("Content-Range", fmt.Sprint("bytes 0-1/", int64(60)<<30))
-				w.WriteHeader(http.StatusPartialContent)
-				_, _ = io.WriteString(w, "GG")
-			}, func(c *config) { c.mirror.Rules = []mirror.Rule{rule} })
+			n := start(t, onlyInRanges(status), func(c *config) { c.mirror.Rules = []mirror.Rule{rule} })
 			for range 5 {
 				n.expect(206, "GET /huge", "Range: bytes=0-1")
 			}
@@ -203,5 +196,55 @@ func TestTheOriginCutsARangeForAClientWithGzip(t *testing.T) {
 		if !cuts && len(n.calls()) != 2 {
 			t.Errorf("an origin that ignores the range has got %d calls", len(n.calls()))
 		}
+	}
+}
+
+// onlyInRanges refuses the whole of a huge file with a status.
+func onlyInRanges(status int, lines ...string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		answers("", lines...)(headersOnly{w}, r)
+		if r.Header["Range"] == nil || r.URL.Path == "/refused" {
+			http.Error(w, "refused", status)
+			return
+		}
+		w.Header().Set("Content-Range", fmt.Sprint("bytes 0-1/", int64(60)<<30))
+		w.WriteHeader(http.StatusPartialContent)
+		_, _ = io.WriteString(w, "GG")
+	}
+}
+
+func TestAHandlerPassesOnARangeOfABodyThatTheOriginRefusesAsAWhole(t *testing.T) {
+	for _, status := range []int{400, 403} {
+		for _, lifetime := range []string{forAnHour, "Cache-Control: no-cache"} {
+			n := start(t, onlyInRanges(status, lifetime), cacheable(addsHeader).on("api"))
+			for range 3 {
+				if r := n.expect(206, "GET /huge", "Range: bytes=0-1"); r.body != "GG" || r.Header.Get("X-Request-Id") != "mine" {
+					t.Error(r)
+				}
+				n.expect(status, "GET /huge")
+				n.expect(status, "GET /refused", "Range: bytes=0-1")
+			}
+		}
+	}
+}
+
+func TestARangeThatAHandlerTakesForTheWholeIsNoAnswer(t *testing.T) {
+	n := start(t, onlyInRanges(400), cacheable(func(g guest) *web.Response {
+		r := g.forward()
+		if r.Status >= 400 {
+			return r
+		}
+		return text(textOf(r))
+	}).on("api"))
+	n.expect(502, "GET /huge", "Range: bytes=0-1")
+}
+
+func TestAHandlerThatWritesDoesNotRunAgainForARange(t *testing.T) {
+	n := start(t, onlyInRanges(400), cacheable(func(g guest) *web.Response {
+		g.send(web.Request{Method: http.MethodPost, URL: "/count"})
+		return g.forward()
+	}).on("api"))
+	if n.expect(400, "GET /huge", "Range: bytes=0-1"); len(n.calls()) != 2 {
+		t.Errorf("%d calls", len(n.calls()))
 	}
 }
