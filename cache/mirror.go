@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/precedence"
+	"github.com/edgecache/edgecache/cache/internal/ratelimit"
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/ownership"
@@ -446,6 +447,8 @@ type Origin interface {
 	// Resume returns the body of a record from an offset on. before has the bytes up to there, or is nil.
 	// The first Read is the last call that needs it.
 	Resume(ctx context.Context, rec *registry.Record, offset int64, before io.Reader) (io.ReadCloser, error)
+	// FetchRange carries out a [mirror.TaskRange].
+	FetchRange(ctx context.Context, name string) error
 }
 
 // The cache carries out each [mirror.Command]. A report needs a flight, so that it is ordered with the fetches
@@ -471,6 +474,25 @@ func (c *Cache) Claim(ctx context.Context, q *registry.Query) mirror.Grant {
 		return 0
 	}
 	return mirror.GrantIn(a.Record)
+}
+
+// FetchRange has the origin cut a range for the client of a leaf. ctx has the ticket with the [mirror.TaskRange], and that
+// gets the response, if there is one. No node stores anything, so this takes no flight.
+func (c *Cache) FetchRange(ctx context.Context, key registry.Key) {
+	u := c.ups.Load().byName[key.Registry]
+	if u == nil || u.local(key.Name) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, u.Timeout)
+	defer cancel()
+	switch {
+	case u.parentSource != nil:
+		_, _ = c.opts.Parent.Ask(ctx, u.question(ctx, key)) // the response precedes the answer, which says nothing
+	case u.Origin != nil:
+		turn := ratelimit.TicketFor(anyPeer)
+		u.paceOne(ctx, &turn, u.Timeout)
+		_ = u.Origin.FetchRange(ctx, key.Name) // without a response, the client gets that of its fetch
+	}
 }
 
 // replyToCommand returns the reply of a flight that is not to ask the origin, see [mirror.Command].

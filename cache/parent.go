@@ -62,6 +62,14 @@ func (c *Cache) Prepare(ctx context.Context, q ask.Question, reads *registry.Rea
 		return c.asParent.prepareRun(ctx, u, q, patterns)
 	case q.Name == "" || q.Through != "":
 		return nil
+	case u.mirror != nil && mirror.AsksForRange(q.Headers):
+		if !wait {
+			return nil
+		}
+		ctx, handOver := mirror.WithRelayedFor(ctx, q.Name, q.Headers, q.Own)
+		defer handOver()
+		c.FetchRange(ctx, q.Key)
+		return failing(q.Key, ask.Failure{Cause: ask.Failed})
 	}
 	now := c.now()
 	until := now + min(q.Timeout, maxQuestionTimeout)

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// A Command asks another node, or this node's cache, for more than the fetch of a web site's response. Between nodes it travels
+// A Command asks another node, or this node's cache, for something else than a plain fetch. Between nodes it travels
 // with the headers of a request, as a line of ttlField, which is no part of a name.
 type Command struct {
 	Task Task
@@ -25,6 +25,8 @@ type Command struct {
 	Redirected bool
 	// Claim belongs to TaskClaim.
 	Claim Claim
+	// Range and IfRange are the client's headers for TaskRange.
+	Range, IfRange string
 	// Addresses names the further headers in which proxies send a visitor's address.
 	Addresses []string
 }
@@ -37,6 +39,7 @@ const (
 	TaskFetch   Task = ""
 	TaskCopy    Task = "copy"    // only a stored response is wanted, since the URL may work only once
 	TaskClaim   Task = "claim"   // only a [Grant] is wanted
+	TaskRange   Task = "range"   // the origin is to cut a range for a leaf's client, and nothing is stored
 	TaskGone    Task = "gone"    // a request that passed has got 404 or 410
 	TaskRefused Task = "refused" // it was refused or redirected, which may only concern its client
 )
@@ -49,8 +52,10 @@ const commandPrefix = "errand?"
 // Field returns the field that carries the command.
 func (e Command) Field() Field {
 	said := url.Values{"task": {string(e.Task)}, "address": e.Addresses}
-	if e.Via != "" {
-		said.Set("via", e.Via)
+	for name, text := range e.texts() {
+		if *text != "" {
+			said.Set(name, *text)
+		}
 	}
 	for name, n := range e.numbers() {
 		if *n != 0 {
@@ -63,6 +68,10 @@ func (e Command) Field() Field {
 		}
 	}
 	return Field{Name: ttlField, Value: commandPrefix + said.Encode()}
+}
+
+func (e *Command) texts() map[string]*string {
+	return map[string]*string{"via": &e.Via, "range": &e.Range, "if-range": &e.IfRange}
 }
 
 func (e *Command) numbers() map[string]*int {
@@ -81,7 +90,10 @@ func (h Fields) Command() Command {
 		return Command{}
 	}
 	said, _ := url.ParseQuery(h[at].Value[len(commandPrefix):]) // what cannot be read is left out
-	e := Command{Task: Task(said.Get("task")), Via: said.Get("via"), Addresses: said["address"]}
+	e := Command{Task: Task(said.Get("task")), Addresses: said["address"]}
+	for name, text := range e.texts() {
+		*text = said.Get(name)
+	}
 	for name, n := range e.numbers() {
 		*n, _ = strconv.Atoi(said.Get(name))
 	}
@@ -93,4 +105,9 @@ func (h Fields) Command() Command {
 
 func isCommand(f Field) bool {
 	return f.Name == ttlField && strings.HasPrefix(f.Value, commandPrefix)
+}
+
+// AsksForRange reports whether [Relayed] headers have a [TaskRange].
+func AsksForRange(relayed string) bool {
+	return strings.Contains(relayed, commandPrefix) && RelayedCommand(relayed).Task == TaskRange
 }

@@ -52,11 +52,8 @@ mirrors: [{name: api, listen: "127.0.0.1:0", address: %q}]
 				t.Errorf("%s: %.400q", name, got)
 			}
 		}
-		if address == "" {
-			continue
-		}
 		for _, path := range []string{"/huge", "/slow", "/chunked"} {
-			leaf.mustAnswer(t, "206 end", "GET "+path, "Range", "bytes=100005-")
+			leaf.mustAnswer(t, "206 end", "GET "+path+"?"+name, "Range", "bytes=100005-")
 		}
 	}
 }

@@ -80,3 +80,6 @@ func (Origin) MaxBody() int64                                        { return 0 
 func (Origin) Resume(context.Context, *registry.Record, int64, io.Reader) (io.ReadCloser, error) {
 	return nil, bodies.ErrMissing
 }
+
+// FetchRange implements cache.Origin.
+func (Origin) FetchRange(context.Context, string) error { return errors.ErrUnsupported }

@@ -28,6 +28,8 @@ type Cache interface {
 	Lookup(ctx context.Context, q *registry.Query) (registry.Answer, error)
 	// Claim asks whether the stranger may fetch a URL.
 	Claim(ctx context.Context, q *registry.Query) mirror.Grant
+	// FetchRange carries out the [mirror.TaskRange] of the ticket in ctx.
+	FetchRange(ctx context.Context, key registry.Key)
 	// Revoke ends the entries with the tag of a credential.
 	Revoke(registryName, tag string)
 	// OfWrite returns the selectors for what a write has changed, as they may reach a disk.

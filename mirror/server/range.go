@@ -3,8 +3,10 @@ package server
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -23,6 +25,8 @@ import (
 //     node then fetches the whole body behind the client, if [conn.prefetch] finds that worth it.
 //  2. After the lookup, [conn.tryRangeAtOrigin] passes a range that the result cannot serve. The fetch goes on, and fills
 //     the cache. The client gets its result unless the origin cuts the range, because a URL may work only once.
+//
+// A leaf without a way to the origin takes only the second step, and asks through its parent.
 
 // asksForRange also counts a range that is withheld until the response is known to be no index.
 func (c *conn) asksForRange() bool {
@@ -133,7 +137,11 @@ func (c *conn) tryRangeOfRecord(got *found) bool {
 		c.server.ranges.update(note.key, func(n *rangeNote) { n.futile = 0 })
 	}
 	if length, _ := body.Progress(); length < 0 && asksForPart(r, h) {
-		c.awaitEnd(body, got)
+		wait := inFlight
+		if got.isForOutage() {
+			wait = endOfCopy
+		}
+		c.awaitBytes(body, math.MaxInt64, wait)
 	}
 	length, there := body.Progress()
 	if length < 0 || isPackedForTransfer(r, h) {
@@ -143,7 +151,7 @@ func (c *conn) tryRangeOfRecord(got *found) bool {
 		return false
 	}
 	p := partOf(r, h, length)
-	isSoon := p.isInOrder() && c.awaitBytes(body, p.lastStart())
+	isSoon := p.isInOrder() && c.awaitBytes(body, p.lastStart(), inFlight)
 	return !isSoon && c.passRange(got, body, timeout)
 }
 
@@ -176,43 +184,29 @@ func needsOriginsCut(r *request, h *head, length int64) bool {
 	return p.lastStart() > bodies.Tiny || !p.isInOrder()
 }
 
-// A range waits for a download for at most rangeTimeout, and looks at its pace so many times.
-const rangeTimeout, glances = time.Second, 4
+const (
+	// inFlight is how long a range waits for a download before the origin is asked, which takes about as long. The first
+	// bytes follow a head closely, and download managers ask for several parts at once. If each of these
+	// ranges passed, even a fast origin would send the body twice.
+	inFlight = 100 * time.Millisecond
+	// endOfCopy is the time that a copy of unknown length gets in an outage to come from another node. Only then can it be cut.
+	endOfCopy = time.Second
+)
 
-// awaitEnd gives a body of unknown length the time to end that a copy from another node often needs. Only then can the node cut it.
-func (c *conn) awaitEnd(body *bodies.Reader, got *found) {
-	timeout := rangeTimeout
-	if c.reachesOrigin(got) {
-		timeout /= glances
-	}
+// awaitBytes reports whether so many bytes of a download are there in time.
+func (c *conn) awaitBytes(body *bodies.Reader, needed int64, timeout time.Duration) bool {
 	c.server.batch.Yield()
-	body.Await(math.MaxInt64, timeout)
+	return body.Await(needed, timeout) >= needed
 }
 
-func (c *conn) reachesOrigin(got *found) bool {
-	return !c.isStranded() && got.Details&registry.DetailSIE == 0
-}
-
-// awaitBytes reports whether a download has come so far. It waits only while the pace promises that within [rangeTimeout]. Download
-// managers ask for several parts at once, and if each passed, even a fast origin would send the body twice.
-func (c *conn) awaitBytes(body *bodies.Reader, needed int64) bool {
-	_, first := body.Progress()
-	for n, there := int64(1), first; there < needed; n++ {
-		c.server.batch.Yield()
-		there = body.Await(needed, rangeTimeout/glances)
-		if isTooSlow := (there-first)*glances < (needed-first)*n; isTooSlow {
-			return false
-		}
-	}
-	return true
-}
+func (f *found) isForOutage() bool { return f.Details&registry.DetailSIE != 0 }
 
 // passRange sends the request to the origin, and relays the answer if that is a range and begins in time. Otherwise
 // it returns false, and the client can still have the result of the lookup. download is the body of that result, or nil.
 func (c *conn) passRange(got *found, download *bodies.Reader, timeout time.Duration) bool {
 	key, now := c.rangeKey(), c.setup.cache.Time()
 	until := c.server.ranges.get(key).ignoredUntil
-	if isIgnored := until != 0 && now < until; isIgnored || !c.reachesOrigin(got) {
+	if isIgnored := until != 0 && now < until; isIgnored || got.isForOutage() {
 		return false
 	}
 	c.server.batch.Yield()
@@ -224,7 +218,7 @@ func (c *conn) passRange(got *found, download *bodies.Reader, timeout time.Durat
 	ctx, cancel := context.WithCancel(allowed)
 	defer cancel()
 	timer := time.AfterFunc(timeout, cancel)
-	resp, err := c.forward(ctx, c.passed())
+	resp, err := c.askForRange(ctx)
 	inTime := timer.Stop()
 	if err != nil {
 		return false
@@ -247,6 +241,32 @@ func (c *conn) passRange(got *found, download *bodies.Reader, timeout time.Durat
 	c.relay(resp, bypassed(reasonRequest))
 	return true
 }
+
+// askForRange sends the request to the origin, if need be by way of the parent. ctx bounds the whole exchange.
+func (c *conn) askForRange(ctx context.Context) (*outbound.Reply, error) {
+	if !c.isStranded() {
+		return c.forward(ctx, c.passed())
+	}
+	asked, mayBeIndex := c.request.fields, !c.request.has("Range")
+	if mayBeIndex {
+		asked = c.relinking.withheld
+	}
+	command := mirror.Command{Task: mirror.TaskRange, Range: asked.Get("Range"), IfRange: asked.Get("If-Range")}
+	asking, ticket := c.newTicket(ctx, append(slices.Clip(c.selectingFields(c.guest)), command.Field()))
+	c.setup.cache.FetchRange(asking, registry.Key{Registry: c.setup.Name, Name: ticket.Name()})
+	resp := ticket.Take()
+	if resp == nil {
+		return nil, errNoCut
+	}
+	if mayBeIndex && (c.setup.isIndex(c.request.target, resp.Header) || mirror.MediaType(resp.Header) == "multipart/byteranges") {
+		resp.Body.Close()
+		return nil, errNoCut
+	}
+	context.AfterFunc(ctx, func() { resp.Body.Close() })
+	return outbound.ReplyOf(resp), nil
+}
+
+var errNoCut = errors.New("the parent has brought no range that the client may have")
 
 // ignoredFor is how long the node asks for no range in addition to a fetch, once the origin has ignored one of that URL.
 const ignoredFor = 10 * time.Minute

@@ -222,15 +222,21 @@ func (c *conn) fetch() found {
 	return c.judgeFallback(got)
 }
 
-// lookUp makes a lookup with a ticket of its own, which a fetch may keep.
-func (c *conn) lookUp(ctx context.Context, purpose mirror.Purpose) (got found) {
-	ctx, ticket := c.setup.NewTicket(ctx, c.query.Name, c.selectingFields(c.guest))
-	ticket.Purpose, ticket.Visit = purpose, c.visit()
+// newTicket returns the context for a lookup of the request with these fields, and its ticket.
+func (c *conn) newTicket(ctx context.Context, fields mirror.Fields) (context.Context, *mirror.Ticket) {
+	ctx, ticket := c.setup.NewTicket(ctx, c.query.Name, fields)
 	if mirror.IsAbbreviated(c.query.Name) || c.inner.isKeyed() {
 		ticket.Target = strings.Clone(c.request.target)
 	} else if ns := c.route.namespace; ns != "" {
 		ticket.Target = c.request.target + "?ns=" + ns
 	}
+	return ctx, ticket
+}
+
+// lookUp makes a lookup with a ticket of its own, which a fetch may keep.
+func (c *conn) lookUp(ctx context.Context, purpose mirror.Purpose) (got found) {
+	ctx, ticket := c.newTicket(ctx, c.selectingFields(c.guest))
+	ticket.Purpose, ticket.Visit = purpose, c.visit()
 	q := c.query
 	c.query = registry.Query{Name: ticket.Name(), MaxAge: q.MaxAge, Private: q.Private, Timeout: c.setup.Timeout, Aside: purpose != mirror.ToAnswer}
 	got.Answer, got.err = c.guest.Lookup(ctx, &c.query)
