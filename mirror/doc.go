@@ -26,7 +26,7 @@
 //     Unless that is a fresh hit, the lookup carries a ticket. If the name has an HMAC of
 //     the client's credential, the ticket has the credential, see [IsLocal].
 //  4. Package upstream asks the origin. A URL may work only once, so a member fetches a new one itself,
-//     and hands the response to the owner if others may use it.
+//     even if it seems to have lost the origin. It hands the response to the owner if others may use it.
 //  5. The server answers conditions, ranges and HEAD from the whole record.
 //
 // Requests for a URL of which the node knows nothing wait for the response to the first one,

@@ -13,7 +13,7 @@
 //
 //	source.go, request.go             the Source; the steps of each request to the origin
 //	send*.go                          passes a request, follows redirects and links to packages
-//	fetch*.go                         a fetch for the cache: its body, audience and last copy
+//	fetch*.go                         a fetch for the cache: its body, audience and last copy; a leaf's range
 //	keeping.go, suspect.go            whether a response is stored, and for whom; maintenance pages
 //	freshness*.go                     the TTL and stale windows, by headers, rules or content
 //	timeout.go, body.go, resume.go    the timeouts for head and body; resumes a broken download
