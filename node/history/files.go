@@ -74,7 +74,7 @@ func (f *files) ordered(from minute) []fileID {
 }
 
 // open returns the beginning of the history in the folder, or else that of a new one.
-func (f *files) open(ofNew minute, restore func(minute, map[string]sum)) (since minute, hasAny bool) {
+func (f *files) open(ofNew minute, restore func(minute, map[string]sum)) (since minute) {
 	f.sizes = map[fileID]int64{}
 	names, _ := f.FS.List(f.Dir) // the first write makes the folder, or reports why not
 	for _, name := range names {
@@ -96,9 +96,9 @@ func (f *files) open(ofNew minute, restore func(minute, map[string]sum)) (since 
 		return nil
 	})
 	if f.since == 0 || err != nil {
-		return ofNew, false
+		return ofNew
 	}
-	return f.since, len(f.sizes) > 0
+	return f.since
 }
 
 // update appends events and the sums of their minutes, and removes the minutes before wanted. What the disk does not

@@ -9,11 +9,12 @@
 // the spare copies show a collapse that no client has seen (cache/warm_sweep.go).
 //
 // A deletion is kept with its time, because another member may have missed it, and still have the record. An
-// operator's hard invalidation is kept too, and voids the earlier records that it covers. Until the files have it, it
-// is a note in the store (purges.go).
+// operator's hard invalidation is kept if it covers earlier records, and voids them. Until the files have it, it
+// is a note in the store (purges.go). One that covers none leaves no trace, so everyday purges cost a freeze nothing.
 //
 // Each minute with changes has one file, to which one goroutine appends (files.go). Memory has only the healthy
-// instances of each service, and a sum for each minute and registry (minutes.go).
+// instances of each service, a sum for each minute and registry (minutes.go), and the names and tags of the former
+// records (labels.go).
 package history
 
 import (
@@ -65,6 +66,8 @@ type History struct {
 
 	counting sync.Mutex // allows one count at a time, and is taken before mu
 
+	purging sync.Mutex // allows one purge at a time, and is taken before mu
+
 	writing sync.Mutex // protects files, and is taken before mu
 	files   files
 
@@ -76,7 +79,7 @@ type History struct {
 	queue  []event
 	noted  []string // the notes of the purges in queue
 	sums   sums
-	hasAny bool // a record has been kept that a hard invalidation may have to void
+	labels labels
 }
 
 // An event is a frame for the file of its minute. Without a kind, only the sums of that minute have changed.
@@ -90,7 +93,7 @@ type event struct {
 // New returns a history that takes changes at once, and writes them once it is open.
 func New(o Options) *History {
 	now := minuteOf(time.Now())
-	return &History{files: files{Options: o}, keep: o.Keep, since: now + 1, hasAny: true,
+	return &History{files: files{Options: o}, keep: o.Keep, since: now + 1, labels: newLabels(),
 		sums: sums{byMinute: map[minute]map[string]sum{}, byRegistry: map[string]*tally{}}}
 }
 
@@ -98,7 +101,7 @@ func New(o Options) *History {
 func (h *History) Open(c Cache) {
 	h.cache = c
 	h.doubt.Store(c.NextIndex())
-	h.since, h.hasAny = h.files.open(h.since, h.sums.restore)
+	h.since = h.files.open(h.since, h.sums.restore)
 	h.restorePurges()
 	var ctx context.Context
 	ctx, h.stop = context.WithCancel(context.Background())
@@ -144,7 +147,8 @@ func (h *History) Replaced(former, next registry.Entry) {
 		h.sums.add(m, h.cache.Normal(former.Key), former, next.Record)
 	}
 	if _, again := h.seen[former.Key]; !again && (former.Record != nil || next.Record != nil) {
-		h.seen[former.Key], h.hasAny = struct{}{}, h.hasAny || former.Record != nil
+		h.seen[former.Key] = struct{}{}
+		h.labels.add(former.Record, m)
 		h.enqueueLocked(event{minute: m, kind: frameChange, entry: former})
 	}
 	if next.Record == nil {
@@ -173,6 +177,7 @@ func (h *History) enqueueLocked(e event) {
 func (h *History) run(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
+	h.restoreLabels(ctx)
 	for {
 		select {
 		case <-ctx.Done():
@@ -211,7 +216,7 @@ func (h *History) flush() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.since = max(h.since, since)
-	h.hasAny = h.hasAny && (len(h.files.sizes) > 0 || len(h.files.waiting) > 0 || len(h.queue) > 0)
+	h.labels.dropBefore(h.files.since)
 	maps.DeleteFunc(h.sums.byMinute, func(m minute, _ map[string]sum) bool { return m < h.since })
 }
 

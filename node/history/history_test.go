@@ -30,9 +30,10 @@ type member struct {
 	lag   time.Duration // since the records were last confirmed
 	clock *registry.Clock
 
-	unseen  atomic.Int64
-	isShort atomic.Bool // the store needs the rest of the disk
-	isFull  atomic.Bool // writes fail
+	unseen   atomic.Int64
+	compared atomic.Int64 // counts the calls of Covers
+	isShort  atomic.Bool  // the store needs the rest of the disk
+	isFull   atomic.Bool  // writes fail
 
 	mu       sync.Mutex
 	records  map[string]*registry.Record
@@ -135,14 +136,15 @@ func (m *member) wantRows(t *testing.T, service, want string) {
 }
 
 func (m *member) Covers(s registry.Selector, rec *registry.Record) bool {
-	return s.Covers(m.Normal(rec.Key), nil)
+	m.compared.Add(1)
+	return s.Covers(m.Normal(rec.Key), rec.Tags)
 }
 func (m *member) NextIndex() uint64 { return m.clock.Next(0) }
 
 // set gives a service so many instances, or with none deletes it.
-func (m *member) set(name string, instances int) {
+func (m *member) set(name string, instances int, tags ...string) {
 	key := registry.Key{Registry: "r", Name: name}
-	rec := &registry.Record{Key: key, Kind: registry.KindService}
+	rec := &registry.Record{Key: key, Kind: registry.KindService, Tags: tags}
 	for i := range instances {
 		rec.Instances = append(rec.Instances, registry.Instance{ID: fmt.Sprint(i), Health: registry.HealthPassing, Endpoints: []registry.Endpoint{{Address: "192.0.2.1", Port: 80}}})
 	}

@@ -3,8 +3,8 @@ package history
 import (
 	"math/rand/v2"
 	"strconv"
-	"strings"
 
+	"github.com/edgecache/edgecache/internal/model/selection"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -20,13 +20,15 @@ const notePrefix = "/history/"
 
 // Purge voids the records so far that some selectors cover. It must be called before their invalidation is logged.
 func (h *History) Purge(selectors []registry.Selector) {
-	h.mu.Lock()
-	isNeeded := h.hasAny && h.keep > 0
-	h.mu.Unlock()
-	if !isNeeded {
-		return
-	}
+	h.purging.Lock() // A purge that finds its records void relies on the note of the one before.
+	defer h.purging.Unlock()
 	for _, s := range selectors {
+		h.mu.Lock()
+		isNeeded := h.keep > 0 && h.labels.void(h.cache, s)
+		h.mu.Unlock()
+		if !isNeeded {
+			continue
+		}
 		id := rand.Uint64() // tells the frame from that of an earlier purge of the same names
 		content := registry.AppendInvalidation(nil, &registry.Invalidation{Origin: id, Mode: registry.ModeHard, Selectors: []registry.Selector{s}})
 		name := notePrefix + strconv.FormatUint(id, 16)
@@ -82,11 +84,11 @@ func (f *files) forgetNotes() {
 
 // purges are hard invalidations with the last places at which they stand.
 type purges struct {
-	byName map[string]map[registry.Selector]int // by the name in lower case; "" has the wide ones
+	places selection.Selectors[int]
 }
 
-func (f *files) purges() (purges, error) {
-	p := purges{map[string]map[registry.Selector]int{}}
+func (f *files) purges() (*purges, error) {
+	p := &purges{}
 	return p, f.read(func(_ minute, place int, kind byte, content []byte) error {
 		if kind != framePurge {
 			return nil
@@ -95,23 +97,16 @@ func (f *files) purges() (purges, error) {
 		if err != nil {
 			return err
 		}
-		s := inv.Selectors[0]
-		name := strings.ToLower(s.Key.Name)
-		if p.byName[name] == nil {
-			p.byName[name] = map[registry.Selector]int{}
-		}
-		p.byName[name][s] = place
+		p.places.Set(inv.Selectors[0], place)
 		return nil
 	})
 }
 
 // cover reports whether a purge after a place covers a record.
-func (p purges) cover(c Cache, place int, rec *registry.Record) bool {
-	for _, name := range []string{strings.ToLower(rec.Key.Name), ""} {
-		for s, at := range p.byName[name] {
-			if at > place && c.Covers(s, rec) {
-				return true
-			}
+func (p *purges) cover(c Cache, place int, rec *registry.Record) bool {
+	for s, at := range p.places.Candidates(rec.Key.Name, rec.Tags) {
+		if at > place && c.Covers(s, rec) {
+			return true
 		}
 	}
 	return false
