@@ -43,17 +43,19 @@ func (c *Client) PreviewUnfreeze(ctx context.Context, scope registry.FreezeScope
 func (c *Client) changeFreezes(ctx context.Context, path string, r registry.FreezeRequest) (registry.FreezeReport, error) {
 	body := struct {
 		registry.FreezeScope
-		At     time.Time      `json:"at,omitzero"`
-		For    string         `json:"for,omitempty"`
-		Extend bool           `json:"extend,omitempty"`
-		Force  bool           `json:"force,omitempty"`
-		DryRun bool           `json:"dry_run,omitempty"`
-		Wait   registry.Level `json:"wait,omitempty"`
-	}{r.FreezeScope, r.At, timeoutText(r.For), r.Extend, r.Force, r.DryRun, r.Wait}
+		At      time.Time      `json:"at,omitzero"`
+		For     string         `json:"for,omitempty"`
+		Extend  bool           `json:"extend,omitempty"`
+		Force   bool           `json:"force,omitempty"`
+		DryRun  bool           `json:"dry_run,omitempty"`
+		Wait    registry.Level `json:"wait,omitempty"`
+		Timeout string         `json:"timeout,omitempty"`
+	}{r.FreezeScope, r.At, timeoutText(r.For), r.Extend, r.Force, r.DryRun, r.Wait, timeoutText(r.Timeout)}
 	wait := time.Minute
 	if r.Wait == registry.LevelFleet {
 		wait = fleetWait
 	}
+	wait = max(wait, r.Timeout+travelWait)
 	var out registry.FreezeReport
 	_, err := c.call(ctx, call{method: http.MethodPost, path: path, body: body, wait: wait}, &out)
 	return out, err

@@ -71,9 +71,8 @@ func (s *Server) unfreeze(c *call) error {
 
 // changeFreezes reads r with the fields that both commands have. The status is 202 if a node has not confirmed in time.
 func (s *Server) changeFreezes(c *call, r *registry.FreezeRequest, do func(Freezes, context.Context, registry.FreezeRequest) (registry.FreezeReport, error), fields map[string]fieldDecoder) error {
-	var timeout time.Duration
 	fields["registry"], fields["prefix"], fields["service"] = decodeString(&r.Registry), decodeString(&r.Prefix), decodeString(&r.Service)
-	fields["wait"], fields["timeout"], fields["dry_run"] = decodeLevel(&r.Wait), decodeDuration(&timeout, leaseTimeout), decodeBool(&r.DryRun)
+	fields["wait"], fields["timeout"], fields["dry_run"] = decodeLevel(&r.Wait), decodeDuration(&r.Timeout, leaseTimeout), decodeBool(&r.DryRun)
 	if err := noParameters(c); err != nil {
 		return err
 	}
@@ -93,7 +92,7 @@ func (s *Server) changeFreezes(c *call, r *registry.FreezeRequest, do func(Freez
 		return errNoFreezes
 	}
 	// The command does not depend on the request's connection, because the other nodes must hear of it.
-	ctx, cancel := context.WithTimeout(s.base, cmp.Or(timeout, freezeTimeout(r.Wait)))
+	ctx, cancel := context.WithTimeout(s.base, cmp.Or(r.Timeout, freezeTimeout(r.Wait)))
 	defer cancel()
 	report, err := do(s.deps.Freezes, ctx, *r)
 	if err != nil {

@@ -40,16 +40,17 @@ func (s FreezeScope) String() string {
 	return s.Registry
 }
 
-// A FreezeRequest asks for a freeze, or for the end of those in a scope. The end takes only a scope, DryRun and Wait.
+// A FreezeRequest asks for a freeze, or for the end of those in a scope. The end takes only a scope, DryRun, Wait and Timeout.
 type FreezeRequest struct {
 	FreezeScope
-	At     time.Time     // its seconds do not count; zero: now
-	For    time.Duration // 0: DefaultFreeze, or less if stale_if_error demands that
-	Extend bool          // take the records that are frozen now, in place of those at a time
-	Force  bool          // the freeze may outlast stale_if_error
-	DryRun bool
-	Wait   Level  // "": LevelAll
-	By     string // for people; the server sets it
+	At      time.Time     // its seconds do not count; zero: now
+	For     time.Duration // 0: DefaultFreeze, or less if stale_if_error demands that
+	Extend  bool          // take the records that are frozen now, in place of those at a time
+	Force   bool          // the freeze may outlast stale_if_error
+	DryRun  bool
+	Wait    Level         // "": LevelAll
+	Timeout time.Duration // for building the snapshot and for Wait; 0: the server's default
+	By      string        // for people; the server sets it
 }
 
 // These are the usual and the longest time of a freeze.

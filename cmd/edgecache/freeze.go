@@ -69,6 +69,7 @@ func freezeCommand(g *cli.Globals) *cobra.Command {
 	addFreezeFlags(cmd, &r)
 	cmd.Flags().StringVar(&at, "at", "", "as of when: a time ago (10m), a time of day (12:02) or a full time (2027-01-04T12:02Z) (default: as they are served now)")
 	cmd.Flags().DurationVar(&r.For, "for", registry.DefaultFreeze, "until it ends by itself; the default shrinks to fit stale_if_error")
+	cmd.Flags().DurationVar(&r.Timeout, "timeout", 0, "wait at most so long, up to 5m (default 30s, with --wait fleet 5m)")
 	cmd.Flags().BoolVar(&r.Extend, "extend", false, "keep what is frozen now for a further time")
 	cmd.Flags().BoolVar(&r.Force, "force", false, "let it outlast stale_if_error")
 	return cmd
