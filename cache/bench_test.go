@@ -46,7 +46,7 @@ func BenchmarkHitFrozen(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	c.Freeze("r", "", []*registry.Entry{{Key: a.Record.Key, Record: a.Record, Verified: time.Now().UnixMilli()}})
+	c.FreezeOnly("r", []*registry.Entry{{Key: a.Record.Key, Record: a.Record, Verified: time.Now().UnixMilli()}})
 	b.ReportAllocs()
 	for b.Loop() {
 		if a, err := c.Lookup(ctx, q); err != nil || a.Details != registry.DetailFrozen {

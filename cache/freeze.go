@@ -27,12 +27,12 @@ type frozen struct {
 	changing sync.Mutex // allows one change at a time
 }
 
-// A layer has the names of one registry that are frozen or have been. Its map and its list never change.
+// A layer has the names of one registry that are frozen or have been.
 type layer struct {
-	names  map[string]*frozenName // by their normal spellings
-	listed []string               // the names that were frozen when the layer was made, sorted
-	others *floor                 // of the names that the map lacks; nil: they need none
-	index  atomic.Uint64          // of the list of names
+	names  sync.Map      // of *frozenName, by their normal spellings
+	frozen atomic.Int64  // how many of these are frozen
+	others *floor        // of the names that the map lacks
+	index  atomic.Uint64 // of the list of names
 }
 
 type frozenName struct {
@@ -59,7 +59,22 @@ func (l *layer) find(u *upstream, name string) *frozenName {
 	if l == nil {
 		return nil
 	}
-	return l.names[u.normal(name)]
+	held, _ := l.names.Load(u.normal(name))
+	n, _ := held.(*frozenName)
+	return n
+}
+
+// all yields the names that are frozen, with their records. l may be nil.
+func (l *layer) all(yield func(*frozenName, *registry.Record) bool) {
+	if l == nil || l.frozen.Load() == 0 {
+		return
+	}
+	for _, held := range l.names.Range {
+		n := held.(*frozenName)
+		if rec := n.record(); rec != nil && !yield(n, rec) {
+			return
+		}
+	}
 }
 
 func (n *frozenName) record() *registry.Record {
@@ -96,9 +111,8 @@ func (c *core) entriesAndFrozen(yield func(*entry) bool) {
 			return
 		}
 	}
-	us := c.ups.Load()
-	for _, u := range us.all {
-		for _, rec := range c.frozen.layerOf(u.Name).covered(us, u, registry.Selector{All: true}) {
+	for _, u := range c.ups.Load().all {
+		for _, rec := range c.frozen.layerOf(u.Name).all {
 			key := registry.Key{Registry: u.Name, Name: rec.Key.Name}
 			if c.mem.peek(key) == nil && !yield(&entry{key: key}) {
 				return
@@ -165,11 +179,32 @@ func (l *layer) lift(n *frozenName, f *found) {
 	f.rec = lifted
 }
 
-// Freeze makes these the frozen records of a registry, in place of the former ones whose names in lower case
-// begin with prefix. Entry.Verified gives their ages.
+// Freeze lays records over the answers of a registry. Of several for one name, the first counts. Entry.Verified gives
+// their ages. The thawed names are no longer frozen, unless they have such a record. All other names stay as they are.
+//
 // Clients hear of each name that this changes. The first call for a registry also raises the indexes of all its other
 // names, which may have been frozen before a restart.
-func (c *Cache) Freeze(registryName, prefix string, records []*registry.Entry) {
+func (c *Cache) Freeze(registryName string, records []*registry.Entry, thawed []string) {
+	c.lay(registryName, records, func(u *upstream, l *layer) (former []*frozenName) {
+		for _, name := range thawed {
+			former = append(former, l.find(u, name))
+		}
+		return former
+	})
+}
+
+// FreezeOnly is [Cache.Freeze] that thaws all other names.
+func (c *Cache) FreezeOnly(registryName string, records []*registry.Entry) {
+	c.lay(registryName, records, func(_ *upstream, l *layer) (former []*frozenName) {
+		for n := range l.all {
+			former = append(former, n)
+		}
+		return former
+	})
+}
+
+// lay freezes records, and thaws those of the former names that get none.
+func (c *Cache) lay(registryName string, records []*registry.Entry, former func(*upstream, *layer) []*frozenName) {
 	u := c.ups.Load().byName[registryName]
 	if u == nil {
 		return
@@ -177,98 +212,85 @@ func (c *Cache) Freeze(registryName, prefix string, records []*registry.Entry) {
 	c.frozen.changing.Lock()
 	defer c.frozen.changing.Unlock()
 	after := &floor{index: c.clock.Next(0)}
-	old, next := c.frozen.layerOf(u.Name), &layer{names: make(map[string]*frozenName, len(records)), others: after}
-	isReplaced := func(name string) bool { return strings.HasPrefix(strings.ToLower(name), prefix) }
-	if old != nil {
-		next.names, next.others, next.listed = maps.Clone(old.names), old.others, slices.DeleteFunc(slices.Clone(old.listed), isReplaced)
+	l := c.frozen.layerOf(u.Name)
+	isFirst := l == nil
+	if isFirst {
+		l = &layer{others: after}
 	}
 	var changed []string
-	wanted := make(map[string]bool, len(records))
+	wanted := make(map[*frozenName]bool, len(records))
 	for _, e := range records {
-		name := u.normal(e.Name)
-		if wanted[name] {
+		n := l.find(u, e.Name)
+		if wanted[n] {
 			continue
 		}
-		wanted[name], next.listed = true, append(next.listed, e.Name)
-		if n := next.names[name]; n.record() == nil || n.record().Hash() != e.Record.Hash() || n.confirmed != e.Verified {
-			c.releaseFrozen(n.record())
-			n = &frozenName{confirmed: e.Verified, since: c.now() - time.Since(time.UnixMilli(e.Verified))}
-			n.rec.Store(e.Record.WithIndex(after.index))
-			c.mem.extras.values.Hold(n.record())
-			next.names[name], changed = n, append(changed, e.Name)
+		if rec := n.record(); rec == nil || rec.Hash() != e.Record.Hash() || n.confirmed != e.Verified {
+			n = c.freezeName(u, l, e, after)
+			changed = append(changed, e.Name)
 		}
+		wanted[n] = true
 	}
-	for name, n := range next.names {
-		if rec := n.record(); rec != nil && isReplaced(name) && !wanted[name] {
+	for _, n := range former(u, l) {
+		if rec := n.record(); rec != nil && !wanted[n] {
+			c.thaw(l, n, after)
 			changed = append(changed, rec.Key.Name)
-			c.thaw(n, after)
 		}
 	}
-	if old != nil && len(changed) == 0 {
+	if !isFirst && len(changed) == 0 {
 		return
 	}
-	slices.Sort(next.listed)
-	all := map[string]*layer{}
-	if former := c.frozen.layers.Load(); former != nil {
-		all = maps.Clone(*former)
+	l.index.Store(after.index)
+	if isFirst {
+		c.frozen.add(u.Name, l)
 	}
-	all[u.Name] = next
-	next.index.Store(after.index)
-	c.frozen.layers.Store(&all)
 	c.tellFrozen(u, changed)
 }
 
-// Thaw takes out the frozen records that a selector covers and that were confirmed up to a time in Unix ms.
-// It reports whether there were any.
-func (c *Cache) Thaw(s registry.Selector, upTo int64) (some bool) {
-	c.frozen.changing.Lock()
-	defer c.frozen.changing.Unlock()
-	us := c.ups.Load()
-	for _, u := range us.all {
-		l := c.frozen.layerOf(u.Name)
-		var changed []string
-		after := &floor{index: c.clock.Next(0)}
-		for n, rec := range l.covered(us, u, s) {
-			if n.confirmed <= upTo {
-				changed = append(changed, rec.Key.Name)
-				c.thaw(n, after)
-			}
-		}
-		if len(changed) > 0 {
-			some = true
-			l.index.Store(after.index)
-			c.tellFrozen(u, changed)
-		}
+func (fr *frozen) add(registryName string, l *layer) {
+	all := map[string]*layer{registryName: l}
+	if others := fr.layers.Load(); others != nil {
+		maps.Copy(all, *others)
 	}
-	return some
+	fr.layers.Store(&all)
+}
+
+// freezeName leaves the name's former record where it is, so that a lookup which has just found it is still frozen.
+func (c *Cache) freezeName(u *upstream, l *layer, e *registry.Entry, after *floor) *frozenName {
+	n := &frozenName{confirmed: e.Verified, since: c.now() - time.Since(time.UnixMilli(e.Verified))}
+	n.rec.Store(e.Record.WithIndex(after.index))
+	c.mem.extras.values.Hold(n.record())
+	if former := l.find(u, e.Name).record(); former != nil {
+		c.mem.extras.values.Release(former)
+	} else {
+		l.frozen.Add(1)
+	}
+	l.names.Store(u.normal(e.Name), n)
+	return n
+}
+
+func (c *Cache) thaw(l *layer, n *frozenName, after *floor) {
+	n.floor.Store(after)
+	c.mem.extras.values.Release(n.rec.Swap(nil))
+	l.frozen.Add(-1)
 }
 
 // covered yields the frozen names that a selector covers, with their records. l may be nil.
 func (l *layer) covered(us *upstreams, u *upstream, s registry.Selector) iter.Seq2[*frozenName, *registry.Record] {
 	return func(yield func(*frozenName, *registry.Record) bool) {
-		if l == nil || !us.selects(s, u) {
-			return
-		}
-		candidates := l.names
-		if s.ByKey() {
-			candidates = map[string]*frozenName{"": l.find(u, s.Key.Name)}
-		}
-		for _, n := range candidates {
-			if rec := n.record(); rec != nil && (s.ByKey() || us.covers(s, rec.Key, rec.Tags)) && !yield(n, rec) {
-				return
+		switch {
+		case !us.selects(s, u):
+		case s.ByKey():
+			n := l.find(u, s.Key.Name)
+			if rec := n.record(); rec != nil {
+				yield(n, rec)
+			}
+		default:
+			for n, rec := range l.all {
+				if us.covers(s, rec.Key, rec.Tags) && !yield(n, rec) {
+					return
+				}
 			}
 		}
-	}
-}
-
-func (c *Cache) thaw(n *frozenName, after *floor) {
-	n.floor.Store(after)
-	c.releaseFrozen(n.rec.Swap(nil))
-}
-
-func (c *Cache) releaseFrozen(rec *registry.Record) {
-	if rec != nil {
-		c.mem.extras.values.Release(rec)
 	}
 }
 
@@ -306,9 +328,9 @@ func (c *Cache) withFrozen(u *upstream, names []string, page *registry.NamesPage
 	}
 	page.Index = max(page.Index, l.index.Load())
 	var added []string
-	for _, name := range l.listed {
-		if _, isListed := slices.BinarySearch(names, name); !isListed && l.find(u, name).record() != nil {
-			added = append(added, name)
+	for _, rec := range l.all {
+		if _, isListed := slices.BinarySearch(names, rec.Key.Name); !isListed {
+			added = append(added, rec.Key.Name)
 		}
 	}
 	if len(added) == 0 {
@@ -397,7 +419,11 @@ func (c *Cache) ServiceRegistries() (names []string) {
 
 // Covers reports whether a selector covers a record, also through a merge or another spelling.
 func (c *Cache) Covers(s registry.Selector, rec *registry.Record) bool {
-	return c.ups.Load().covers(s, rec.Key, rec.Tags)
+	us := c.ups.Load()
+	if u := us.byName[rec.Key.Registry]; u != nil && s.ByKey() && u.normal(s.Key.Name) == u.normal(rec.Key.Name) {
+		s.Key.Name = rec.Key.Name
+	}
+	return us.covers(s, rec.Key, rec.Tags)
 }
 
 // Normal returns the spelling of a key that all its spellings have in common.

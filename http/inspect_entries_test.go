@@ -77,7 +77,7 @@ func TestOnlyOperatorsHearOfTheInvalidationsOfMirrors(t *testing.T) {
 func TestEntriesHaveAFrozenNameThatTheNodeHoldsNothingElseOf(t *testing.T) {
 	t.Parallel()
 	n := openShelves(t, nil, "gone")
-	n.cache.Freeze("service", "", []*registry.Entry{{Key: registry.Key{Registry: "service", Name: "gone"}, Record: n.shelves["service"].record("gone")}})
+	n.cache.FreezeOnly("service", []*registry.Entry{{Key: registry.Key{Registry: "service", Name: "gone"}, Record: n.shelves["service"].record("gone")}})
 	for _, route := range []string{"/v1/entries", "/v1/entries/search"} {
 		if _, answer := askWhole(t, "GET", n.base+route+"?registry=service&state=stale", "", ""); strings.Count(answer, `"name":"gone"`) != 1 || !strings.Contains(answer, `"frozen":true`) {
 			t.Errorf("%s: %s", route, answer)

@@ -31,6 +31,9 @@ func (n *Node) newFreezes(cfg *config.Config) {
 	if !cfg.IsLeaf() {
 		o.History = history.New(of)
 	}
+	if n.follower != nil {
+		o.Lease = n.follower
+	}
 	if n.gossip != nil {
 		o.Members = n.gossip
 	}

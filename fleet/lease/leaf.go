@@ -83,6 +83,15 @@ func (l *Leaf) Parent() *Parent { return l.p }
 // a lease ago.
 func (l *Leaf) Synced() bool { return int64(l.p.now()) < l.until.Load() }
 
+// Lag returns how long ago the leaf last had every invalidation that a majority of the members had. ok is false
+// if no grant has said so since the leaf has started, or has met other members.
+func (l *Leaf) Lag() (lag time.Duration, ok bool) {
+	l.p.mu.Lock()
+	defer l.p.mu.Unlock()
+	standing := l.core.Standing()
+	return l.p.now() - standing.Moment, standing.Until != 0
+}
+
 // Starves reports whether the leaf should try another parent, because this one renews no lease.
 func (l *Leaf) Starves() bool {
 	l.p.mu.Lock()

@@ -113,7 +113,7 @@ func (k *Keeper) AnswerCollapses(ctx context.Context, audit func(what string, r 
 	for _, c := range k.Collapses() {
 		scope := registry.FreezeScope{Registry: c.Registry}
 		k.mu.Lock()
-		last := k.state.lastFor(c.Registry)
+		last := k.book.lastFor(c.Registry)
 		k.mu.Unlock()
 		if timeOf(last).Before(c.At) {
 			run("freeze", k.Freeze, registry.FreezeRequest{FreezeScope: scope, At: c.At})

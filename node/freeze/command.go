@@ -144,16 +144,11 @@ func (k *Keeper) choose(ctx context.Context, r *registry.FreezeRequest, report *
 func (k *Keeper) frozenIn(scope registry.FreezeScope) (entries []*registry.Entry, at, until time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	ends := k.state.index()
-	for _, f := range k.state.inOrder() {
-		before := len(entries)
-		for _, e := range k.snapshots[f.ID].entries {
-			if f.Registry == scope.Registry && k.cache.Covers(scope.Selector(), e.Record) && ends.find(k.cache, &f, e) == nil {
-				entries = append(entries, new(*e))
-			}
-		}
-		if len(entries) > before {
-			at, until = later(at, f.At), later(until, f.Until)
+	for _, r := range k.book.covered(scope.Selector()) {
+		if r.Registry == scope.Registry && !r.isOut {
+			entries = append(entries, new(*r.Entry))
+			at = later(at, r.of.At)
+			until = later(until, r.of.Until)
 		}
 	}
 	return k.firstOfEach(entries), at, until
@@ -287,13 +282,14 @@ func (k *Keeper) commit(r *registry.FreezeRequest, f *registry.Freeze, s *snapsh
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	now, next := time.Now(), k.state.clone()
-	id = max(uint64(now.UnixMilli()), next.newest()>>randomBits+1)<<randomBits | rand.Uint64N(1<<randomBits)
+	now := time.Now()
+	id = max(uint64(now.UnixMilli()), k.book.version.Newest>>randomBits+1)<<randomBits | rand.Uint64N(1<<randomBits)
 	if f != nil {
-		f.ID, k.snapshots[id] = id, s
+		f.ID = id
 	}
-	next.addCommand(id, r, f, now.Add(registry.LongestFreeze+time.Hour))
-	k.installLocked(next)
+	k.book.merge(commandOf(id, r, f), map[uint64]*snapshot{id: s}, now)
+	k.publishLocked()
+	signal(k.wake)
 	return id
 }
 

@@ -12,13 +12,16 @@
 // freeze replaces the earlier ones within its scope, and lies over wider ones. Their ids give all nodes one order.
 // An automatic freeze lies below those of operators, and neither its start nor its end touches them.
 //
+// A node keeps its state in a book (book.go), whose indexes find the freezes and records that a selector covers. So a
+// command or a purge costs only what it concerns, and reaches every freeze, also one that another lies over.
+//
 // Each freeze with its snapshot, and each end, is a record in the store (records.go). The records of one command
 // are one batch, so a crash leaves all of it or nothing. A member confirms a command once that batch is durable.
 // These records may use the disk's reserve, as invalidations do.
 //
 // # Being synced
 //
-// A member tells the others of each change, and they fetch what they lack (members.go). After that, it sends a mark
+// A member tells the others of each change, and they fetch what has changed (members.go, journal.go). After that, it sends a mark
 // as an invalidation, which gives the command the guarantees and the levels of one. A member that hears of a mark whose
 // command it lacks is behind, as it is after its start: it calls no service fresh until it has asked a majority.
 //
@@ -27,6 +30,11 @@
 //
 // # Leaves
 //
-// A leaf takes its parent's state in place of its own, and of each snapshot the names that it may read (leaves.go). The
-// parent tells it of a change before it passes the mark on.
+// A parent tells its leaves of a change before it passes the mark on (parent.go). A leaf with rules gets only the names
+// that it may read (summary.go).
+//
+// A leaf first compares a new parent's state with its own (leaf.go). If the parent has all its commands, the leaf follows
+// from then on. Otherwise the parent may be cut off, so the leaf merges as members do, and is behind. Nobody compares
+// cluster IDs, so the lease decides: once it shows that the parent has all that a majority has confirmed, the leaf's other
+// commands are of another cluster, of rebuilt members or unconfirmed. Only then does the leaf give them up.
 package freeze

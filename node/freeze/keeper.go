@@ -28,6 +28,7 @@ type Options struct {
 	FormerDir string           // where release 0.8 has kept its freezes
 	History   *history.History // nil on a leaf
 	Members   Members          // nil on a leaf, and on a node that is alone
+	Lease     Lease            // nil unless the node is a leaf
 	Logger    *slog.Logger
 	Audit     *audit.Log // may be nil
 }
@@ -48,23 +49,18 @@ type Keeper struct {
 	adopting chan struct{} // allows one new state from elsewhere at a time, so that a snapshot is fetched once
 	fitting  chan struct{} // allows one command at a time to take memory, so that no two count on the same room
 
-	mu        sync.Mutex // protects the fields below
-	state     state
-	version   version // of state; without a text, that has changed since
-	snapshots map[uint64]*snapshot
-	sizes     map[uint64]int  // what each snapshot costs the cache
-	stored    state           // what the store has got
-	refused   error           // why the store has not got the rest; nil: it has
-	layered   map[string]bool // the registries for which the cache has got a layer
-	recent    []selectedEnd   // the last hard invalidations, which a freeze on its way may not consider
-	caughtUp  func()          // nil: the node is not behind
-	setbacks  int             // counts how often it has fallen behind
+	mu       sync.Mutex // protects the fields below
+	book     *book
+	refused  error           // why the store lacks a part of the book; nil: it does not
+	layered  map[string]bool // the registries for which the cache has got a layer
+	caughtUp func()          // nil: the node is not behind
+	setbacks int             // counts how often it has fallen behind
 }
 
 // New returns a keeper that must be opened before its cache is.
 func New(o Options) *Keeper {
-	k := &Keeper{Options: o, wake: make(chan struct{}, 1), adopting: make(chan struct{}, 1), fitting: make(chan struct{}, 1), state: newState(), stored: newState(),
-		snapshots: map[uint64]*snapshot{}, sizes: map[uint64]int{}, layered: map[string]bool{}}
+	k := &Keeper{Options: o, wake: make(chan struct{}, 1), adopting: make(chan struct{}, 1), fitting: make(chan struct{}, 1),
+		book: newBook(), layered: map[string]bool{}}
 	k.ctx, k.stop = context.WithCancel(context.Background())
 	k.members.init(k)
 	k.parent.init(k)
@@ -75,6 +71,7 @@ func New(o Options) *Keeper {
 // Open lays the freezes on the disk over the cache. The caller must close the keeper.
 func (k *Keeper) Open(c Cache) {
 	k.cache = c
+	k.book.cache = c
 	if k.Store != nil {
 		k.restore()
 	}
@@ -134,57 +131,30 @@ func (k *Keeper) run() {
 	}
 }
 
-// expire returns the time until the next freeze ends, or 0 if there is none.
+// expire returns how long no freeze will end, or 0 if there is none.
 func (k *Keeper) expire() (pause time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if slices.ContainsFunc(k.state.inOrder(), func(f registry.Freeze) bool { return !time.Now().Before(f.Until) }) {
-		k.installLocked(k.state.clone())
-	} else if k.refused != nil {
-		k.storeLocked()
+	k.book.expire(time.Now())
+	k.publishLocked()
+	if len(k.book.freezes) == 0 {
+		return 0
 	}
-	for _, f := range k.state.freezes {
-		if left := max(time.Until(f.Until), time.Millisecond); pause == 0 || left < pause {
-			pause = left
-		}
-	}
-	return pause
+	return max(time.Until(time.UnixMilli(k.book.firstUntil)), time.Millisecond)
 }
 
 func (k *Keeper) current() version {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.currentLocked()
+	return k.book.version
 }
 
-func (k *Keeper) currentLocked() version {
-	if k.version.text == nil {
-		k.version = k.state.version()
-	}
-	return k.version
-}
-
-// adopt merges an encoded state into the node's, once it has all its snapshots. With replaces, the node
-// keeps of its own state only what hard invalidations have taken out.
-func (k *Keeper) adopt(text []byte, replaces bool, read func(id uint64) ([]byte, error)) error {
-	theirs, err := parseState(text)
-	if err != nil {
-		return err
-	}
+// adopt takes over the state of another node, once it has all the snapshots that it needs of it.
+func (k *Keeper) adopt(theirs state, how adoption, read func(id uint64) ([]byte, error)) (err error) {
 	k.adopting <- struct{}{}
 	defer func() { <-k.adopting }()
-	mergedLocked := func() state {
-		next := k.state.clone()
-		if replaces {
-			clear(next.freezes)
-			maps.DeleteFunc(next.ends, func(_ registry.Selector, e end) bool { return e.Purged == 0 })
-		}
-		next.merge(theirs)
-		next.prune(time.Now())
-		return next
-	}
 	k.mu.Lock()
-	lacking := slices.DeleteFunc(mergedLocked().inOrder(), func(f registry.Freeze) bool { return k.snapshots[f.ID] != nil })
+	lacking := slices.DeleteFunc(theirs.inOrder(), func(f registry.Freeze) bool { return !k.book.lacks(&f, how, time.Now()) })
 	k.mu.Unlock()
 	fetched := map[uint64]*snapshot{}
 	for _, f := range lacking {
@@ -194,9 +164,15 @@ func (k *Keeper) adopt(text []byte, replaces bool, read func(id uint64) ([]byte,
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	maps.Copy(k.snapshots, fetched)
-	if next := mergedLocked(); !maps.Equal(next.ends, k.state.ends) || len(fetched) > 0 || len(next.freezes) != len(k.state.freezes) {
-		k.installLocked(next)
+	before := k.book.version
+	if how == replacing {
+		k.book.replace(theirs, fetched, time.Now())
+	} else {
+		k.book.merge(theirs, fetched, time.Now())
+	}
+	k.publishLocked()
+	if k.book.version != before {
+		signal(k.wake)
 	}
 	return nil
 }
@@ -218,79 +194,26 @@ func (k *Keeper) share(rec *registry.Record) *registry.Record {
 	return rec
 }
 
-// bytesOfName is about what the cache needs for a frozen name, apart from its record.
-const bytesOfName = 500
-
-// installLocked makes next the state, at the cost of the names that this may change.
-func (k *Keeper) installLocked(next state) {
-	next.prune(time.Now())
-	k.layLocked(next, k.state.changesTo(next))
-}
-
-// layLocked makes next the state, and gives the cache the frozen records whose names begin with a prefix in lower case.
-func (k *Keeper) layLocked(next state, prefix string) {
-	before := k.state
-	k.state = next
-	k.state.prune(time.Now())
-	for _, f := range before.inOrder() {
-		if _, goesOn := next.freezes[f.ID]; !goesOn {
-			k.noteFreeze(&f, false)
-		}
-	}
-	maps.DeleteFunc(k.snapshots, func(id uint64, _ *snapshot) bool { return next.freezes[id].ID == 0 })
-	maps.DeleteFunc(k.sizes, func(id uint64, _ int) bool { return next.freezes[id].ID == 0 || prefix == "" })
-	ends, layers, thawed, size := next.index(), map[string][]*registry.Entry{}, map[registry.Selector]bool{}, 0
-	for _, e := range k.recent {
-		ends.add(e)
-	}
-	for of, e := range next.ends { // these may have been frozen before a restart
-		if e.Command != 0 {
-			k.layered[of.Key.Registry] = true
-		}
-	}
-	for _, f := range next.inOrder() {
-		_, isKnown := before.freezes[f.ID]
-		if !isKnown {
-			k.noteFreeze(&f, true)
-		}
-		k.layered[f.Registry], size = true, size+k.sizeLocked(f.ID)
-		for _, e := range k.snapshots[f.ID].entries {
-			if !strings.HasPrefix(strings.ToLower(e.Name), prefix) {
-				continue
-			}
-			switch out := ends.find(k.cache, &f, e); {
-			case out == nil:
-				layers[f.Registry] = append(layers[f.Registry], e)
-			case out.Keep == 0: // a recent one, of which other nodes must learn too
-				next.addEnd(out.Of, end{Purged: out.Purged, Keep: f.Until.UnixMilli()})
-			case isKnown && !before.ends[out.Of].takesOut(&f, e.Verified):
-				thawed[out.Of] = true
-			}
-		}
-	}
+// publishLocked brings the store, the cache and the logs in step with the book.
+func (k *Keeper) publishLocked() {
+	p := &k.book.pending
 	k.storeLocked()
-	for name := range k.layered {
-		k.cache.Freeze(name, prefix, layers[name])
-	}
-	k.noteThawed(slices.Collect(maps.Keys(thawed)))
-	k.cache.ChargeFrozen(size)
-	k.version = version{}
-	signal(k.wake)
-}
-
-// sizeLocked returns the memory that a snapshot needs.
-func (k *Keeper) sizeLocked(id uint64) int {
-	size, isKnown := k.sizes[id]
-	if !isKnown {
-		size = len(k.snapshots[id].packed)
-		for _, e := range k.snapshots[id].entries {
-			if size += bytesOfName; k.cache.Peek(e.Key) != e.Record {
-				size += e.Record.Size()
-			}
+	for registryName, names := range p.names {
+		var records []*registry.Entry
+		for name := range names {
+			records = k.book.appendFrozen(records, registryName, registry.Selector{Key: registry.Key{Name: name}})
 		}
-		k.sizes[id] = size
+		k.cache.Freeze(registryName, records, slices.Collect(maps.Keys(names)))
+		k.layered[registryName] = true
 	}
-	return size
+	k.cache.ChargeFrozen(k.book.size)
+	for _, e := range p.events {
+		k.noteFreeze(&e.Freeze, e.hasBegun)
+	}
+	k.noteThawed(p.thawed)
+	clear(p.names)
+	p.events = nil
+	p.thawed = nil
 }
 
 // excess says how much memory the freezes need if this node has too little, and is empty otherwise. The node holds them
@@ -298,10 +221,7 @@ func (k *Keeper) sizeLocked(id uint64) int {
 func (k *Keeper) excess() string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	size := 0
-	for id := range k.state.freezes {
-		size += k.sizeLocked(id)
-	}
+	size := k.book.size
 	if size <= k.cache.FrozenLimit() {
 		return ""
 	}
@@ -312,39 +232,38 @@ func (k *Keeper) excess() string {
 func (k *Keeper) Refresh() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.cache != nil && len(k.state.freezes) > 0 {
-		k.layLocked(k.state.clone(), "")
+	if k.cache == nil {
+		return
+	}
+	k.book.reviewAll()
+	k.publishLocked()
+	for registryName := range k.layered {
+		k.cache.FreezeOnly(registryName, k.book.appendFrozen(nil, registryName, registry.Selector{All: true}))
 	}
 }
 
 // Freezes returns those that are in force, the uppermost first. Their counts lack the names that were taken out.
-func (k *Keeper) Freezes() []registry.Freeze {
+func (k *Keeper) Freezes() (list []registry.Freeze) {
 	k.mu.Lock()
-	list, snapshots, ends := k.state.inOrder(), maps.Clone(k.snapshots), k.state.index()
-	k.mu.Unlock()
-	for i := range list {
-		f := &list[i]
-		f.Services, f.Healthy = 0, 0
-		for _, e := range snapshots[f.ID].entries {
-			if ends.find(k.cache, f, e) == nil {
-				f.Services, f.Healthy = f.Services+1, f.Healthy+e.Record.Healthy()
-			}
-		}
+	defer k.mu.Unlock()
+	for _, h := range k.book.inOrder() {
+		f := h.Freeze
+		f.Services = h.services
+		f.Healthy = h.healthy
+		list = append(list, f)
 	}
 	return list
 }
 
-// inForce is Freezes with the counts of their beginnings, which costs nothing for each name.
-func (k *Keeper) inForce() []registry.Freeze {
+// inForce is Freezes with the counts of their beginnings.
+func (k *Keeper) inForce() (list []registry.Freeze) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.state.inOrder()
+	for _, h := range k.book.inOrder() {
+		list = append(list, h.Freeze)
+	}
+	return list
 }
-
-const (
-	recentFor  = 2 * time.Minute // longer than a freeze needs from its snapshot to the last member
-	mostRecent = 4096
-)
 
 // Invalidated implements cache.Options.Invalidated.
 func (k *Keeper) Invalidated(inv *registry.Invalidation) {
@@ -379,38 +298,25 @@ func (k *Keeper) Invalidated(inv *registry.Invalidation) {
 func (k *Keeper) takeOut(selectors []registry.Selector, at int64, isOwn bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	e := end{Purged: at}
-	for _, f := range k.state.freezes {
-		if e.Keep = max(e.Keep, f.Until.UnixMilli()); isOwn { // It comes after the freeze, whatever the clocks say.
-			e.Purged = max(e.Purged, f.At.UnixMilli())
-		}
-	}
-	var thawed []registry.Selector
+	before, hasTaken := len(k.book.freezes), false
 	for _, s := range selectors {
-		for len(k.recent) >= mostRecent || len(k.recent) > 0 && time.Since(time.UnixMilli(k.recent[0].Purged)) > recentFor {
-			k.recent = k.recent[1:]
+		if k.book.purge(s, at, isOwn) {
+			k.storeEndLocked(s)
+			hasTaken = true
 		}
-		k.recent = append(k.recent, selectedEnd{s, end{Purged: e.Purged}})
-		if len(k.state.freezes) == 0 || !k.cache.Thaw(s, e.Purged) {
-			continue
-		}
-		k.state.addEnd(s, e)
-		k.storeEndLocked(s)
-		k.version, thawed = version{}, append(thawed, s)
 	}
-	k.noteThawed(thawed)
-	isEmptied := func(f registry.Freeze) bool {
-		return slices.ContainsFunc(thawed, func(s registry.Selector) bool { return contains(s, f.FreezeScope) })
+	if hasTaken {
+		k.publishLocked()
 	}
-	if slices.ContainsFunc(k.state.inOrder(), isEmptied) {
-		k.installLocked(k.state.clone())
+	if len(k.book.freezes) < before {
+		signal(k.wake)
 	}
 }
 
 func (k *Keeper) heardOf(mark string) {
 	command, _ := strconv.ParseUint(mark, 10, 64) // nobody has the command 0
 	k.mu.Lock()
-	has := k.state.has(command)
+	has := k.book.commands[command]
 	k.mu.Unlock()
 	if !has {
 		k.fallBehind()

@@ -29,6 +29,7 @@ type node struct {
 	source *registrytest.Fake
 	disk   *vfs.MemFS
 	log    *testkit.Buffer
+	lease  lease // of a leaf
 }
 
 var whole = registry.FreezeScope{Registry: "r"}
@@ -60,9 +61,12 @@ func openStore(t *testing.T, disk vfs.FS) *store.Store {
 	return s
 }
 
-func startWith(t *testing.T, disk *vfs.MemFS, isLeaf bool, o freeze.Options) *node {
+func startWith(t *testing.T, disk *vfs.MemFS, isLeaf bool, o freeze.Options, changes ...func(*registry.Capabilities)) *node {
 	n, quiet := &node{t: t, source: registrytest.NewFake("r"), disk: disk, log: &testkit.Buffer{}}, slog.New(slog.DiscardHandler)
 	n.source.Caps = registry.Capabilities{Watch: true, WatchAll: true, List: true, WatchList: true, Interval: 2 * n.source.Alive}
+	for _, change := range changes {
+		change(&n.source.Caps)
+	}
 	o.Node, o.Store, o.Logger = "one", openStore(t, disk), slog.New(slog.NewTextHandler(n.log, nil))
 	of := cache.Defaults()
 	of.Journal = o.Store
@@ -70,6 +74,7 @@ func startWith(t *testing.T, disk *vfs.MemFS, isLeaf bool, o freeze.Options) *no
 		o.History = history.New(history.Options{FS: disk, Dir: "/history", Keep: time.Hour, Room: 1 << 20, Notes: o.Store, Logger: quiet})
 		of.Replaced = o.History.Replaced
 	}
+	o.Lease = &n.lease
 	n.Keeper = freeze.New(o)
 	of.Invalidated, of.StaleIfError = n.Invalidated, 3*time.Hour
 	of.Registries = []cache.Registry{{Name: "r", Type: "fake", Kind: registry.KindService, Source: n.source, Watch: true},
@@ -102,12 +107,15 @@ func collapsed(t *testing.T, test func(t *testing.T, n *node, before time.Time))
 	})
 }
 
-func (n *node) put(name string, instances int) {
-	var list []registry.Instance
-	for i := range instances {
+func instancesOf(count int) (list []registry.Instance) {
+	for i := range count {
 		list = append(list, registry.Instance{ID: fmt.Sprint(i), Health: registry.HealthPassing, Weight: 1, Endpoints: []registry.Endpoint{{Address: "192.0.2.1", Port: 80}}})
 	}
-	n.source.Put(name, list...)
+	return list
+}
+
+func (n *node) put(name string, instances int) {
+	n.source.Put(name, instancesOf(instances)...)
 	time.Sleep(time.Second)
 	n.get(name, -1)
 }

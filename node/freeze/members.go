@@ -35,6 +35,7 @@ type request struct {
 	Digest uint64 `json:"digest,omitempty"` // of stepTell
 	ID     uint64 `json:"id,omitempty"`     // of a freeze or a pin
 	Offset int    `json:"offset,omitempty"`
+	Since  cursor `json:"since,omitzero"` // of stepState
 
 	Scope       registry.FreezeScope `json:"scope,omitzero"` // of stepHistory
 	At          time.Time            `json:"at,omitzero"`
@@ -73,10 +74,11 @@ type members struct {
 	*Keeper
 	wake chan struct{}
 
-	talk   sync.Mutex // protects the fields below
-	pins   map[uint64]pin
-	agreed map[uint64]agreement // by member
-	busy   map[uint64]bool      // it is being told
+	talk    sync.Mutex // protects the fields below
+	pins    map[uint64]pin
+	agreed  map[uint64]agreement // by member
+	busy    map[uint64]bool      // it is being told
+	adopted map[uint64]cursor    // how far this member has its state
 }
 
 // An agreement is the last state that a member has confirmed.
@@ -90,7 +92,12 @@ type pin struct {
 }
 
 func (m *members) init(k *Keeper) {
-	m.Keeper, m.wake, m.pins, m.agreed, m.busy = k, make(chan struct{}, 1), map[uint64]pin{}, map[uint64]agreement{}, map[uint64]bool{}
+	m.Keeper = k
+	m.wake = make(chan struct{}, 1)
+	m.pins = map[uint64]pin{}
+	m.agreed = map[uint64]agreement{}
+	m.busy = map[uint64]bool{}
+	m.adopted = map[uint64]cursor{}
 }
 
 // run catches up while the member is behind, and tells each other member of a state that it may lack.
@@ -119,7 +126,7 @@ func (m *members) run() {
 func (m *members) askAll() bool {
 	peers := m.Members.Peers()
 	heard, isWhole := 1, true
-	for _, got := range each(peers, func(p ownership.Peer) (answer, error) { return m.call(m.ctx, askWithin, p, request{Step: stepState}) }) {
+	for _, got := range each(peers, func(p ownership.Peer) (answer, error) { return m.askState(m.ctx, p) }) {
 		if got.err == nil {
 			got.err = m.adoptFrom(got.peer, got.data)
 			isWhole = isWhole && got.err == nil
@@ -131,11 +138,30 @@ func (m *members) askAll() bool {
 	return isWhole && 2*heard > len(peers)+1
 }
 
+// askState asks a member for the part of its state that this one has not adopted.
+func (m *members) askState(ctx context.Context, p ownership.Peer) (answer, error) {
+	m.talk.Lock()
+	since := m.adopted[p.ID]
+	m.talk.Unlock()
+	return m.call(ctx, askWithin, p, request{Step: stepState, Since: since})
+}
+
 func (m *members) adoptFrom(p ownership.Peer, text []byte) error {
-	return m.adopt(text, false, func(id uint64) ([]byte, error) {
+	theirs, err := parseState(text)
+	if err != nil {
+		return err
+	}
+	err = m.adopt(theirs, merging, func(id uint64) ([]byte, error) {
 		a, err := m.call(m.ctx, workWithin, p, request{Step: stepSnapshot, ID: id})
 		return a.data, err
 	})
+	if err != nil {
+		return err
+	}
+	m.talk.Lock()
+	defer m.talk.Unlock()
+	m.adopted[p.ID] = theirs.upto
+	return nil
 }
 
 // tellAll reports whether something is left to do, which is to tell a member or to end a pin.
@@ -251,14 +277,14 @@ func (m *members) serve(ctx context.Context, from uint64, r request) (a answer, 
 	case stepTell:
 		if r.Digest != m.current().Digest {
 			teller := ownership.Peer{ID: from}
-			if a, err = m.call(ctx, askWithin, teller, request{Step: stepState}); err == nil {
+			if a, err = m.askState(ctx, teller); err == nil {
 				err = m.adoptFrom(teller, a.data)
 			}
 		}
 		m.parent.tell()
 		return answer{}, errors.Join(err, m.sync(ctx))
 	case stepState:
-		a.data = m.current().text
+		a.data = m.stateSince(r.Since)
 	case stepSnapshot:
 		s := m.snapshotOf(r.ID)
 		if s == nil {
@@ -282,7 +308,10 @@ var errEnded = errors.New("the freeze has just ended")
 func (k *Keeper) snapshotOf(id uint64) *snapshot {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.snapshots[id]
+	if h := k.book.freezes[id]; h != nil {
+		return h.snapshot
+	}
+	return nil
 }
 
 // offer returns the member's part of a snapshot. Records of another registry under the same name stay here.

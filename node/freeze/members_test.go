@@ -20,6 +20,7 @@ import (
 type partner struct {
 	*node
 	pieces atomic.Int64 // the large answers that it has given
+	bytes  atomic.Int64 // of all its answers
 }
 
 func (*partner) Peers() []ownership.Peer {
@@ -29,6 +30,7 @@ func (*partner) Synced() bool { return true }
 
 func (p *partner) Call(ctx context.Context, _ uint64, request []byte) ([]byte, error) {
 	answer := p.Answer(ctx, 1, request)
+	p.bytes.Add(int64(len(answer)))
 	if len(answer) > 1<<20 {
 		return nil, fmt.Errorf("an answer of %d bytes", len(answer))
 	}

@@ -6,10 +6,14 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"iter"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unsafe"
 
 	"github.com/edgecache/edgecache/registry"
@@ -27,8 +31,23 @@ func endRecord(of registry.Selector) string {
 	return recordPrefix + string(text)
 }
 
+// endText returns the record of an end, which is empty if there is none.
 func endText(of registry.Selector, e end) string {
+	if e == (end{}) {
+		return ""
+	}
 	return string(state{ends: map[registry.Selector]end{of: e}}.encode())
+}
+
+// freezeText returns the record of a freeze, which is empty if there is none. The snapshot shares its memory from then on.
+func freezeText(h *heldFreeze) string {
+	if h == nil {
+		return ""
+	}
+	s := h.snapshot
+	record := string(state{freezes: map[uint64]registry.Freeze{h.ID: h.Freeze}}.encode()) + "\n" + string(s.packed)
+	h.snapshot = &snapshot{s.entries, viewOf(record[len(record)-len(s.packed):])}
+	return record
 }
 
 // viewOf returns a part of a record without a copy, since the store keeps all its notes in memory.
@@ -36,38 +55,37 @@ func viewOf(text string) []byte { return unsafe.Slice(unsafe.StringData(text), l
 
 // storeLocked gives the store the records that it lacks, in one batch. If that is refused, run tries again.
 func (k *Keeper) storeLocked() {
-	if k.Store == nil {
-		return
-	}
-	records := map[string]string{}
-	for id := range differing(k.stored.freezes, k.state.freezes) {
-		records[freezeRecord(id)] = ""
-		if f, ok := k.state.freezes[id]; ok {
-			s := k.snapshots[id]
-			record := string(state{freezes: map[uint64]registry.Freeze{id: f}}.encode()) + "\n" + string(s.packed)
-			records[freezeRecord(id)], k.snapshots[id] = record, &snapshot{s.entries, viewOf(record[len(record)-len(s.packed):])}
-		}
-	}
-	for of := range differing(k.stored.ends, k.state.ends) {
-		records[endRecord(of)] = ""
-		if e, ok := k.state.ends[of]; ok {
-			records[endRecord(of)] = endText(of, e)
-		}
-	}
-	err := k.Store.SetNotes(records)
+	p := &k.book.pending
+	err := k.setNotes(maps.Keys(p.unstored))
 	if err == nil {
-		k.stored = k.state.clone()
+		p.unstored = map[item]bool{} // a cleared map would keep the size of its largest batch
 	} else if k.refused == nil {
 		k.Logger.Error("freeze: the disk does not have the freezes, so a restart may forget them", "err", err)
 	}
 	k.refused = err
 }
 
-// storeEndLocked gives the store one end. The store writes it before the invalidation that has caused it.
+// storeEndLocked gives the store one end, even if it refuses a snapshot. The store writes it before the invalidation that has caused it.
 func (k *Keeper) storeEndLocked(of registry.Selector) {
-	if e := k.state.ends[of]; k.Store != nil && k.Store.SetNotes(map[string]string{endRecord(of): endText(of, e)}) == nil {
-		k.stored.ends[of] = e
+	if i := (item{end: of}); k.setNotes(slices.Values([]item{i})) == nil {
+		delete(k.book.pending.unstored, i)
 	}
+}
+
+// setNotes writes or deletes the records of some items. The caller must hold mu.
+func (k *Keeper) setNotes(items iter.Seq[item]) error {
+	if k.Store == nil {
+		return nil
+	}
+	records := map[string]string{}
+	for i := range items {
+		if i.freeze != 0 {
+			records[freezeRecord(i.freeze)] = freezeText(k.book.freezes[i.freeze])
+		} else {
+			records[endRecord(i.end)] = endText(i.end, k.book.endOf(i.end))
+		}
+	}
+	return k.Store.SetNotes(records)
 }
 
 // sync returns once the state is durable. Its errors match [registry.ErrNotDurable].
@@ -90,7 +108,7 @@ func (k *Keeper) restore() {
 			_ = k.Store.SetNotes(map[string]string{name: ""}) // so that its loss is told once
 		}
 	}
-	k.stored = k.state.clone()
+	clear(k.book.pending.unstored)
 	files, _ := os.ReadDir(k.FormerDir) // without the folder, there is nothing to move
 	var err error
 	if len(files) > 0 {
@@ -103,7 +121,9 @@ func (k *Keeper) restore() {
 			})
 		}
 	}
-	k.layLocked(k.state.clone(), "")
+	k.book.reviewAll()
+	k.book.expire(time.Now())
+	k.publishLocked()
 	k.mu.Unlock()
 	_, isUnread := errors.AsType[*fs.PathError](err)
 	if mayRecover := isUnread && !errors.Is(err, fs.ErrNotExist); len(files) > 0 && !mayRecover && k.sync(k.ctx) == nil {
@@ -117,15 +137,19 @@ func (k *Keeper) loadLocked(text []byte, read func(id uint64) ([]byte, error)) (
 	if failed != nil {
 		k.noteLost(registry.Selector{}, failed)
 	}
-	for id, f := range loaded.freezes {
+	for _, f := range loaded.freezes {
+		if k.book.freezes[f.ID] != nil {
+			continue
+		}
 		if s, err := k.fetch(&f, read); err == nil {
-			k.snapshots[id] = s
+			k.book.putFreeze(&f, s)
 		} else {
 			k.noteLost(f.Selector(), err)
-			delete(loaded.freezes, id)
 			failed = err
 		}
 	}
-	k.state.merge(loaded)
+	for of, e := range loaded.ends {
+		k.book.putEnd(of, k.book.endOf(of).with(e))
+	}
 	return failed
 }

@@ -80,16 +80,10 @@ func costOf(entries ...*registry.Entry) (bytes int) {
 func (k *Keeper) roomFor(r *registry.FreezeRequest) int {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	now, next := time.Now(), k.state.clone()
-	next.addCommand(math.MaxUint64, r, &registry.Freeze{}, now.Add(time.Hour))
-	next.prune(now)
-	free, replaced := k.cache.FrozenLimit(), 0
-	for id := range k.state.freezes {
-		if s := k.snapshots[id]; next.freezes[id].ID != 0 {
-			free -= len(s.packed) + costOf(s.entries...)
-		} else {
-			replaced += costOf(s.entries...)
-		}
+	free, replaced := k.cache.FrozenLimit()-k.book.cost, 0
+	for _, h := range k.book.endedBy(selectorOf(r), end{Command: math.MaxUint64}) {
+		free += len(h.snapshot.packed) + h.cost
+		replaced += h.cost
 	}
 	return max(free/8*7, replaced)
 }

@@ -2,9 +2,9 @@ package freeze
 
 import (
 	"cmp"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -15,10 +15,13 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// A state has the freezes that are in force, and what has been taken out of them.
+// A state has the freezes that are in force, and what has been taken out of them. In this form they travel and are stored.
 type state struct {
 	freezes map[uint64]registry.Freeze
 	ends    map[registry.Selector]end
+
+	upto   cursor // in the journal of the node that has sent it
+	isPart bool   // it has only what has changed since the cursor that was asked for
 }
 
 // An end is what commands and hard invalidations with one selector have done to earlier freezes. Times are in Unix ms.
@@ -33,36 +36,32 @@ func (e end) takesOut(f *registry.Freeze, confirmed int64) bool {
 	return f.ID < e.Thawed || confirmed <= e.Purged
 }
 
-func newState() state { return state{map[uint64]registry.Freeze{}, map[registry.Selector]end{}} }
-
-func (s state) clone() state { return state{maps.Clone(s.freezes), maps.Clone(s.ends)} }
-
-func (s state) addEnd(of registry.Selector, e end) {
-	old := s.ends[of]
-	s.ends[of] = end{max(old.Command, e.Command), max(old.Thawed, e.Thawed), max(old.Purged, e.Purged), max(old.Keep, e.Keep)}
-}
-
-// merge gives the same result in any order, and for any repetition.
-func (s state) merge(other state) {
-	maps.Copy(s.freezes, other.freezes)
-	for of, e := range other.ends {
-		s.addEnd(of, e)
+// endsFreeze reports whether an end with a selector leaves nothing of a freeze.
+func (e end) endsFreeze(of registry.Selector, f *registry.Freeze) bool {
+	if isAutomatic(f.By) && of == automaticOf(f.Registry) {
+		return f.ID < e.Command
 	}
+	return contains(of, f.FreezeScope) && (f.ID < e.Command || e.takesOut(f, f.At.UnixMilli()))
 }
 
-// prune removes the freezes that are over or have no name left, and the ends that nothing needs.
-func (s state) prune(now time.Time) {
-	maps.DeleteFunc(s.ends, func(_ registry.Selector, e end) bool { return e.Keep <= now.UnixMilli() })
-	maps.DeleteFunc(s.freezes, func(_ uint64, f registry.Freeze) bool {
-		for of, e := range s.ends {
-			isOwn := isAutomatic(f.By) && of == automaticOf(f.Registry)
-			if isOwn && f.ID < e.Command || contains(of, f.FreezeScope) && (f.ID < e.Command || e.takesOut(&f, f.At.UnixMilli())) {
-				return true
-			}
-		}
-		return !f.Until.After(now)
-	})
+// with returns the end that does what both do.
+func (e end) with(other end) end {
+	return end{max(e.Command, other.Command), max(e.Thawed, other.Thawed), max(e.Purged, other.Purged), max(e.Keep, other.Keep)}
 }
+
+// ofPurges returns the part of an end that hard invalidations have made.
+func (e end) ofPurges() end {
+	if e.Purged == 0 {
+		return end{}
+	}
+	return end{Purged: e.Purged, Keep: e.Keep}
+}
+
+func newState() state {
+	return state{freezes: map[uint64]registry.Freeze{}, ends: map[registry.Selector]end{}}
+}
+
+func (s state) addEnd(of registry.Selector, e end) { s.ends[of] = s.ends[of].with(e) }
 
 // automaticBy begins the author of each freeze that a member makes by itself. Disks and nodes of 0.9 know such a freeze by nothing else.
 const automaticBy = "history.freeze_on_collapse of "
@@ -71,61 +70,42 @@ func isAutomatic(by string) bool { return strings.HasPrefix(by, automaticBy) }
 
 // automaticOf returns the selector of a registry's automatic commands. It contains no scope, so they end no operator's freeze.
 func automaticOf(registryName string) registry.Selector {
-	return registry.Selector{Key: registry.Key{Registry: registryName}, Tag: "/automatic"}
+	return registry.Selector{Key: registry.Key{Registry: registryName}, Tag: automaticTag}
 }
 
-// addCommand adds a command: the freeze f or, if that is nil, the end of those in the scope of r.
-func (s state) addCommand(id uint64, r *registry.FreezeRequest, f *registry.Freeze, keep time.Time) {
-	of, e := r.Selector(), end{Command: id, Keep: keep.UnixMilli()}
+const automaticTag = "/automatic"
+
+// labelOf returns the name and the tags that the selector of an end must cover to end a freeze.
+func labelOf(f *registry.Freeze) (name string, tags []string) {
+	if isAutomatic(f.By) {
+		tags = []string{automaticTag}
+	}
+	return cmp.Or(f.Service, f.Prefix), tags
+}
+
+// commandKept is how long the end of a command is kept, which is longer than any earlier freeze lasts.
+const commandKept = registry.LongestFreeze + time.Hour
+
+// commandOf returns the state that has only a command: the freeze f or, if that is nil, the end of those in the scope of r.
+func commandOf(id uint64, r *registry.FreezeRequest, f *registry.Freeze) state {
+	s := newState()
+	e := end{Command: id, Keep: timeOf(id).Add(commandKept).UnixMilli()}
 	switch {
 	case f != nil:
 		s.freezes[id] = *f
 	case !isAutomatic(r.By):
 		e.Thawed = id
 	}
+	s.addEnd(selectorOf(r), e)
+	return s
+}
+
+// selectorOf returns the selector of a command's end.
+func selectorOf(r *registry.FreezeRequest) registry.Selector {
 	if isAutomatic(r.By) {
-		of = automaticOf(r.Registry)
+		return automaticOf(r.Registry)
 	}
-	s.addEnd(of, e)
-}
-
-// lastFor returns the id of the last command for a whole registry.
-func (s state) lastFor(registryName string) uint64 {
-	return max(s.ends[registry.Selector{Key: registry.Key{Registry: registryName}}].Command, s.ends[automaticOf(registryName)].Command)
-}
-
-// changesTo returns a prefix in lower case of all names that next may freeze otherwise.
-func (s state) changesTo(next state) (prefix string) {
-	changed := slices.Collect(differing(s.ends, next.ends))
-	for id := range differing(s.freezes, next.freezes) {
-		changed = append(changed, cmp.Or(s.freezes[id].FreezeScope, next.freezes[id].FreezeScope).Selector())
-	}
-	for i, of := range changed {
-		name := strings.ToLower(cmp.Or(of.Key.Name, of.Prefix))
-		if i == 0 {
-			prefix = name
-		}
-		for !strings.HasPrefix(name, prefix) {
-			prefix = prefix[:len(prefix)-1]
-		}
-	}
-	return prefix
-}
-
-// differing yields each key that has another value in b than in a, or is only in one of them.
-func differing[K, V comparable](a, b map[K]V) iter.Seq[K] {
-	return func(yield func(K) bool) {
-		for key, value := range a {
-			if other, ok := b[key]; (!ok || other != value) && !yield(key) {
-				return
-			}
-		}
-		for key := range b {
-			if _, ok := a[key]; !ok && !yield(key) {
-				return
-			}
-		}
-	}
+	return r.Selector()
 }
 
 // contains reports whether a selector certainly covers all names of a scope.
@@ -144,78 +124,40 @@ func (s state) newest() (id uint64) {
 	return id
 }
 
-// has reports whether a command is part of the state. It does not know one that a later command has replaced.
-func (s state) has(command uint64) bool {
-	for _, e := range s.ends {
-		if e.Command == command {
-			return true
-		}
-	}
-	return false
-}
-
-// inOrder returns the freezes, the uppermost first: those of operators lie over automatic ones, and newer over older ones.
+// inOrder returns the freezes, the uppermost first.
 func (s state) inOrder() []registry.Freeze {
-	return slices.SortedFunc(maps.Values(s.freezes), func(a, b registry.Freeze) int {
-		switch {
-		case isAutomatic(a.By) == isAutomatic(b.By):
-			return cmp.Compare(b.ID, a.ID)
-		case isAutomatic(a.By):
-			return 1
-		}
-		return -1
-	})
+	return slices.SortedFunc(maps.Values(s.freezes), upperFirst)
 }
 
-// An endIndex finds the ends that may cover a name. Its key is the name in lower case, and "" for wide selectors.
-type endIndex map[string][]selectedEnd
+// upperFirst orders freezes: those of operators lie over automatic ones, and newer over older ones.
+func upperFirst(a, b registry.Freeze) int {
+	switch {
+	case isAutomatic(a.By) == isAutomatic(b.By):
+		return cmp.Compare(b.ID, a.ID)
+	case isAutomatic(a.By):
+		return 1
+	}
+	return -1
+}
 
 type selectedEnd struct {
 	Of registry.Selector `json:"of"`
 	end
 }
 
-func (x endIndex) add(e selectedEnd) {
-	name := strings.ToLower(e.Of.Key.Name)
-	x[name] = append(x[name], e)
-}
-
-func (s state) index() endIndex {
-	x := endIndex{}
-	for of, e := range s.ends {
-		x.add(selectedEnd{of, e})
-	}
-	return x
-}
-
-// find returns an end that takes a record out of a freeze, or nil.
-func (x endIndex) find(c Cache, f *registry.Freeze, e *registry.Entry) *selectedEnd {
-	for _, name := range [...]string{strings.ToLower(e.Name), ""} {
-		for i := range x[name] {
-			if end := &x[name][i]; end.takesOut(f, e.Verified) && c.Covers(end.Of, e.Record) {
-				return end
-			}
-		}
-	}
-	return nil
-}
-
 // writtenState is the form of a state on disk and between nodes.
 type writtenState struct {
 	Freezes []registry.Freeze `json:"freezes,omitempty"`
 	Ends    []selectedEnd     `json:"ends,omitempty"`
+	Upto    cursor            `json:"upto,omitzero"`
+	IsPart  bool              `json:"is_part,omitempty"`
 }
 
-// encode gives equal states the same bytes.
 func (s state) encode() []byte {
-	w := writtenState{Freezes: s.inOrder()}
+	w := writtenState{Freezes: s.inOrder(), Upto: s.upto, IsPart: s.isPart}
 	for of, e := range s.ends {
 		w.Ends = append(w.Ends, selectedEnd{of, e})
 	}
-	slices.SortFunc(w.Ends, func(a, b selectedEnd) int {
-		x, y := &a.Of, &b.Of
-		return cmp.Or(cmp.Compare(x.Key.Registry, y.Key.Registry), cmp.Compare(x.Key.Name, y.Key.Name), cmp.Compare(x.Prefix, y.Prefix), cmp.Compare(x.Tag, y.Tag))
-	})
 	text, _ := json.Marshal(w) // its types cannot fail
 	return text
 }
@@ -225,6 +167,8 @@ func parseState(text []byte) (state, error) {
 	if err := json.Unmarshal(text, &w); err != nil {
 		return s, fmt.Errorf("the state of the freezes: %w", err)
 	}
+	s.upto = w.Upto
+	s.isPart = w.IsPart
 	for _, f := range w.Freezes {
 		s.freezes[f.ID] = f
 	}
@@ -234,14 +178,18 @@ func parseState(text []byte) (state, error) {
 	return s, nil
 }
 
-// A version is an encoded state.
+// A version stands for a state.
 type version struct {
-	text   []byte
-	Digest uint64 `json:"digest"`
-	Newest uint64 `json:"newest"` // see [state.newest]
+	Digest uint64 `json:"digest"` // the sum of the digests of its freezes and ends
+	Newest uint64 `json:"newest"` // the id of its last command
 }
 
-func (s state) version() version {
-	text := s.encode()
-	return version{text, xxhash.Sum64(text), s.newest()}
+func digestOfFreeze(id uint64) uint64 { return xxhash.Sum64(binary.BigEndian.AppendUint64(nil, id)) }
+
+func digestOfEnd(of registry.Selector, e end) uint64 {
+	if e == (end{}) {
+		return 0
+	}
+	text, _ := json.Marshal(selectedEnd{of, e}) // its types cannot fail
+	return xxhash.Sum64(text)
 }
