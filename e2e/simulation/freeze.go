@@ -22,6 +22,9 @@ func (p *process) newKeeper(of *cache.Options) {
 		m := callingMember{member{p}}
 		o.Members, of.Members, of.Replaced = m, m, o.History.Replaced
 	}
+	if p.node.isLeaf() {
+		o.Lease = lease{p}
+	}
 	p.keeper = freeze.New(o)
 	of.Invalidated = p.keeper.Invalidated
 }
@@ -32,6 +35,11 @@ func (p *process) openKeeper() {
 	}
 	p.keeper.Open(p.Cache)
 }
+
+// A lease is that of the leaf, which in this network ends as soon as the parent is not synced.
+type lease struct{ of *process }
+
+func (l lease) Lag() (time.Duration, bool) { return time.Second, l.of.Synced() }
 
 // A callingMember can call the keepers of other members, and waits for invalidations.
 type callingMember struct{ member }

@@ -16,7 +16,8 @@ import (
 //     of their freezes. A confirmed command leaves one outcome. After one that was not confirmed, the whole of it
 //     holds or none, and two that overlap have one order.
 //   - A frozen answer is stale, and not younger than its freeze's minute.
-//   - A node that is not synced keeps the outcome that it has followed, or has a later one, also after a crash.
+//   - A node that is not synced keeps the outcome that it has followed, or has a later one, also after a crash, and on the
+//     leaf whichever parent it has.
 //   - A name that is not frozen has the source's version, once all faults have ended.
 //   - When a name is frozen, thawed or changed, its index on a running node rises.
 type freezeModel struct {

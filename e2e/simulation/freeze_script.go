@@ -15,7 +15,8 @@ import (
 )
 
 // A freezeScript lets a registry go wrong after a calm minute, and has an operator go back to that minute. The commands
-// overlap, and race with changes, deletions, invalidations, kills, partitions, new members and the leaf's moves.
+// overlap, and race with changes, deletions, invalidations, kills, partitions, new members and the leaf's moves,
+// also to a parent that has missed them.
 type freezeScript struct {
 	script
 	calm   map[string]frozenVersion // the versions at the calm minute, without the names that were purged since
@@ -33,6 +34,11 @@ func RunFreezes(t *testing.T, seed uint64) {
 		w.freezes = &freezeModel{outcomes: []outcome{{}}, seen: map[processName]served{}}
 		defer w.close()
 		s := freezeScript{script: script{world: w, rng: rand.New(rand.NewPCG(seed, 2))}}
+		if s.chance(40) { // The leaf may read everything, but gets only summaries of the freezes.
+			var err error
+			w.leafReads, err = registry.ParseReads([]string{sourceName + "/a*", sourceName + "/b"})
+			w.must(err)
+		}
 		for range 2 {
 			if s.round(); s.wrong != "" {
 				t.Errorf("seed %d, freezes, source %s:\n%s\nThe last answer is wrong: %s", seed, kind, w.judge.story(), s.wrong)
@@ -58,8 +64,12 @@ func (s *freezeScript) round() {
 			s.disconnect()
 		}
 		switch {
+		case s.chance(20):
+			s.moveLeafToCutOffParent()
 		case s.chance(15):
-			s.purge()
+			s.mend()
+			s.pass(time.Second)
+			s.purge(s.someNode())
 		case s.chance(25):
 			s.race(s.someCommand(), s.someCommand())
 		default:
@@ -217,13 +227,39 @@ func (s *freezeScript) race(orders ...order) {
 }
 
 // purge takes a name out of all freezes, and out of the history.
-func (s *freezeScript) purge() {
-	s.mend()
-	s.pass(time.Second)
-	s.invalidateWith(s.someNode(), registry.ModeHard, false)
+func (s *freezeScript) purge(at *node) {
+	s.invalidateWith(at, registry.ModeHard, false)
 	s.pass(time.Second)
 	delete(s.calm, s.name)
 	s.freezes.ran([]command{{scope: []string{s.name}}}, []bool{true})
+}
+
+// moveLeafToCutOffParent lets the leaf follow commands that a member misses, and then makes that member its parent.
+// The leaf is not synced there, and must keep to the commands all the same.
+func (s *freezeScript) moveLeafToCutOffParent() {
+	s.settle()
+	lonely, leaf := s.net.members[2], s.net.leaf
+	s.setCut(lonely, true)
+	s.connectTo(s.net.members[0])
+	for range 1 + s.rng.IntN(2) {
+		if s.chance(25) {
+			s.purge(s.net.members[0])
+		} else {
+			s.race(s.someCommand())
+		}
+		if !lonely.cut || leaf.running == nil || !leaf.running.Synced() { // a mishap has changed the plot
+			return
+		}
+		s.pass(2 * time.Second)
+		s.check()
+	}
+	if s.chance(50) {
+		s.halt(leaf)
+		s.start(leaf)
+	}
+	s.connectTo(lonely)
+	s.pass(5 * time.Second)
+	s.judgeAll(func(got answered) bool { return got.process.node == leaf })
 }
 
 // crashAll kills all nodes, and asks one of them before it meets another.
@@ -235,7 +271,7 @@ func (s *freezeScript) crashAll() {
 	}
 	alone := pick(s.rng, s.nodes())
 	s.restart(alone)
-	s.judgeAll(func(served) bool { return true })
+	s.judgeAll(func(answered) bool { return true })
 	s.mend()
 }
 
@@ -246,7 +282,7 @@ func (s *freezeScript) settle() {
 		s.pass(settling / 3)
 		s.readAll(-1)
 	}
-	for _, got := range s.judgeAll(func(served) bool { return true }) {
+	for _, got := range s.judgeAll(func(answered) bool { return true }) {
 		if got.isUnsynced || got.failed || !got.isFrozen && got.version != s.judge.current(got.name) {
 			s.blame(got, "all faults have ended, and the source has version %d", s.judge.current(got.name))
 		}
@@ -255,17 +291,17 @@ func (s *freezeScript) settle() {
 
 // check holds the answers of synced nodes to the model.
 func (s *freezeScript) check() {
-	s.judgeAll(func(a served) bool { return !a.isUnsynced && !a.failed })
+	s.judgeAll(func(a answered) bool { return !a.isUnsynced && !a.failed })
 }
 
-func (s *freezeScript) judgeAll(counts func(served) bool) []answered {
+func (s *freezeScript) judgeAll(counts func(answered) bool) []answered {
 	for s.freezes.nearAnEnd() {
 		s.pass(nearEnd)
 	}
 	all := s.readAll(-1)
 	for _, got := range all {
 		wrong := s.freezes.rises(got.process, got.name, got.served)
-		if wrong == "" && counts(got.served) {
+		if wrong == "" && counts(got) {
 			wrong = s.freezes.follow(got.name, got.served)
 		}
 		if wrong != "" {

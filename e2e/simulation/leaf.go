@@ -108,6 +108,7 @@ func (w *world) connect(parent *process) {
 	o := link.PipeOptions{Parent: parent.parent, Leaf: leaf.leaf, Delay: 2 * latency,
 		ParentPeer: link.Peer{Name: parent.node.name, Minor: link.Minor}, LeafPeer: link.Peer{Minor: link.Minor}}
 	if w.freezes != nil {
+		o.Rights.Reads = w.leafReads
 		o.Parent, o.Leaf = link.Split{Freezes: parent.keeper.ForLeaves(), Copies: o.Parent}, link.Split{Freezes: leaf.keeper.ForParent(), Copies: o.Leaf}
 		o.Delay = latency / 2 // On a real link, no invalidation overtakes the news of a freeze.
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/edgecache/edgecache/fleet/link"
+	"github.com/edgecache/edgecache/registry"
 )
 
 // A world is everything that one seed runs.
@@ -23,11 +24,12 @@ type world struct {
 	judge   *judge
 	logger  *slog.Logger // of all caches; nil: none
 
-	line     *link.Line             // between the leaf and its parent; nil: there is none
-	heritage atomic.Pointer[[]byte] // what the leaf has last learned of the registries
-	offers   atomic.Int64           // the calls with which members have offered each other responses
-	recalls  atomic.Int64           // the questions with which replicas have fetched what was offered
-	sent     atomic.Int64           // the bytes of offers, and of the bodies that members have given each other
+	leafReads *registry.Reads        // the rules of the leaf's token; nil: it has none
+	line      *link.Line             // between the leaf and its parent; nil: there is none
+	heritage  atomic.Pointer[[]byte] // what the leaf has last learned of the registries
+	offers    atomic.Int64           // the calls with which members have offered each other responses
+	recalls   atomic.Int64           // the questions with which replicas have fetched what was offered
+	sent      atomic.Int64           // the bytes of offers, and of the bodies that members have given each other
 }
 
 func newWorld(t *testing.T, kind Kind, members uint64, names []string) *world {
