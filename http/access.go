@@ -76,12 +76,13 @@ func (d *accessControl) Explain(err error) (status int, detail string) {
 
 func (d *accessControl) Admit(r access.Request) (access.Caller, error) {
 	s, p := d.server, d.server.data
-	if most := s.live.Load().limits.RequestsPerSecond; most > 0 && !p.clients.Get(r.From).Allow() {
+	sender, client := s.addressesOf(r)
+	if most := s.live.Load().limits.RequestsPerSecond; most > 0 && !p.clients.Get(sender).Allow() {
 		return nil, problem.RateLimited.Because("more than %d requests a second from your address", most)
 	}
 	v := &visitor{
 		server: s, way: d.way, credential: "Bearer " + r.Token, scope: r.Scope, access: p.tokens.Current(),
-		writes: r.Writes, began: time.Now(), fixedAttrs: &fixedAttrs{addr: r.From, headers: r.Headers},
+		writes: r.Writes, began: time.Now(), fixedAttrs: &fixedAttrs{sender: sender, addr: client, headers: r.Headers},
 	}
 	token, err := v.access.Check([]byte(v.credential))
 	v.entry, err = auth.Admit(token, err, r.Scope)

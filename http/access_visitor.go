@@ -31,7 +31,7 @@ func (v *visitor) Limited() bool { return v.may != nil }
 func (v *visitor) MayRead(key registry.Key) bool { return v.may.Allow(key.Registry, key.Name) }
 
 func (v *visitor) reader() readers.Client {
-	return readers.Client{Address: v.addr, Token: v.token, Way: v.way}
+	return readers.Client{Address: v.sender, Token: v.token, Way: v.way}
 }
 
 func (v *visitor) Lookup(ctx context.Context, kind registry.Kind, key registry.Key, sel registry.Select) (*registry.Result, error) {
@@ -125,7 +125,7 @@ func (v *visitor) invalidate(mode registry.Mode, keys []registry.Key) {
 	for _, key := range keys {
 		changed = append(changed, registry.Selector{Key: key})
 	}
-	_ = v.server.invalidateAll(mode, changed, "a write by "+v.addr.String(), &audit.Entry{}) // the write has happened all the same
+	_ = v.server.invalidateAll(mode, changed, "a write by "+v.sender.String(), &audit.Entry{}) // the write has happened all the same
 }
 
 func (v *visitor) Unfiltered(ctx context.Context, key registry.Key) (*registry.Record, error) {
@@ -151,7 +151,7 @@ func (v *visitor) Audit(status int) {
 	if s.deps.Audit == nil || v.writes == "" {
 		return
 	}
-	e := audit.Entry{What: "write", From: v.addr.String(), Via: v.way, Began: v.began, Request: harmless(v.writes), Status: status}
+	e := audit.Entry{What: "write", From: v.sender.String(), Via: v.way, Began: v.began, Request: harmless(v.writes), Status: status}
 	if v.entry != nil {
 		e.Who = v.entry.Name
 	}

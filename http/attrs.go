@@ -17,7 +17,8 @@ import (
 type fixedAttrs struct {
 	headers map[string]string // the names are in lower case
 	params  []param
-	addr    netip.Addr
+	sender  netip.Addr // see [call.senderIP]
+	addr    netip.Addr // the client's
 	zone    string
 	network string // the zone without the header
 	token   string
@@ -26,7 +27,7 @@ type fixedAttrs struct {
 
 // fix copies the attributes of the call that filters may read.
 func (c *call) fix() *fixedAttrs {
-	a := &fixedAttrs{addr: c.ClientIP(), zone: strings.Clone(c.ClientZone()), network: c.NetworkZone(), token: c.ClientToken(), may: c.reads(), headers: map[string]string{}}
+	a := &fixedAttrs{sender: c.senderIP(), addr: c.ClientIP(), zone: strings.Clone(c.ClientZone()), network: c.NetworkZone(), token: c.ClientToken(), may: c.reads(), headers: map[string]string{}}
 	all := map[string][]string{}
 	for key, line := range c.ctx.Request.Header.All() {
 		name := strings.ToLower(string(key))
@@ -49,7 +50,7 @@ func (c *call) fix() *fixedAttrs {
 // rezoned returns the attributes with the zone that is configured for the client now.
 func (a *fixedAttrs) rezoned(s *Server) *fixedAttrs {
 	now := *a
-	now.network = s.ZoneOf(a.addr)
+	now.network = s.ZoneOf(a.sender)
 	now.zone = cmp.Or(a.headers["edgecache-zone"], now.network)
 	return &now
 }

@@ -2,11 +2,14 @@ package http_test
 
 import (
 	"math"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/edgecache/edgecache/http"
+	"github.com/edgecache/edgecache/internal/netio/access"
+	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -25,6 +28,46 @@ func keepZone(attrs registry.Attrs, rec *registry.Record, sel *registry.Selectio
 	}
 	sel.Picks = kept
 	return nil
+}
+
+func TestFiltersTakeNoClientForAProxyThatIsNotTrusted(t *testing.T) {
+	const unknown = mirror.DefaultUnknownAddress
+	tell := func(attrs registry.Attrs, _ *registry.Record, _ *registry.Selection) error {
+		return &registry.Deny{Filter: "tell", Status: 451, Reason: "[" + attrs.ClientIP().String() + " " + attrs.ClientZone() + "]"}
+	}
+	filters := []registry.NamedFilter{{Name: "tell", Filter: registry.FilterFunc(tell), Private: true}}
+	for _, tc := range []struct{ trusted, name, value, want string }{
+		{"10.9.9.9", "A", "b", "127.0.0.1 near"},
+		{"10.9.9.9", "Forwarded", "proto=https", "127.0.0.1 near"},
+		{"10.9.9.9", "X-Forwarded-For", "10.1.2.3", unknown + " near"},
+		{"10.9.9.9", "x-real-ip", "8.8.8.8", unknown + " near"},
+		{"10.9.9.9", "Forwarded", "for=8.8.8.8", unknown + " near"},
+		{"127.0.0.1", "X-Forwarded-For", "10.1.2.3", "10.1.2.3 far"},
+		{"127.0.0.1", "X-Forwarded-For", "10.1.2.3, 8.8.8.8", "8.8.8.8 here"},
+		{"127.0.0.1", "X-Forwarded-For", "8.8.8.8, 10.1.2.3", unknown + " far"},
+		{"127.0.0.1", "X-Real-IP", "8.8.8.8", unknown + " near"},
+	} {
+		e := newMemoryEngine()
+		e.set("web", "a")
+		s := serve(t, e, func(o *http.Options, d *http.Deps) {
+			o.Zones = map[string][]string{"near": {"127.0.0.0/8"}, "far": {"10.0.0.0/8"}}
+			o.TrustedProxies = []string{tc.trusted}
+			d.Answerer.Filters = func() []registry.NamedFilter { return filters }
+			d.Zone = "here"
+		})
+		if r := get(t, s.Addr(), "/v1/services/web", tc.name+": "+tc.value); !strings.Contains(r.body, "["+tc.want+"]") {
+			t.Errorf("%+v: %s", tc, r.body)
+		}
+		caller, err := s.AccessControl("nacos", "127.0.0.1:0", false).Admit(access.Request{
+			From: netip.MustParseAddr("127.0.0.1"), Scope: access.Read, Host: "localhost", Headers: map[string]string{strings.ToLower(tc.name): tc.value},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := caller.ClientIP().String() + " " + caller.ClientZone(); got != tc.want {
+			t.Errorf("%+v: on another port, filters get %s", tc, got)
+		}
+	}
 }
 
 func TestFiltersSeeTheClient(t *testing.T) {

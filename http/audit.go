@@ -47,7 +47,7 @@ func (s *Server) audit(c *call) {
 		}
 		e.Detail = cmp.Or(earlier, e.Detail)
 	}
-	e.From, e.Via, e.Began = c.ClientIP().String(), cmp.Or(c.protocol, c.port.name), c.ctx.Time()
+	e.From, e.Via, e.Began = c.senderIP().String(), cmp.Or(c.protocol, c.port.name), c.ctx.Time()
 	e.Request = harmless(cmp.Or(e.Request, c.Method()+" "+path))
 	e.Agent = harmless(string(c.ctx.UserAgent()))
 	for i := range e.Selectors {

@@ -116,7 +116,7 @@ func asString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b
 // asBytes returns s as bytes without a copy. They must not be changed.
 func asBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 
-// With the following five methods, a call implements [registry.Attrs]:
+// With the following methods and ClientIP, a call implements [registry.Attrs]:
 // these are the attributes that filters can read.
 
 // Header returns all lines of a header as one value. It allocates only if there are several.
@@ -165,57 +165,6 @@ func (c *call) Query(name string) (string, bool) {
 	return "", false
 }
 
-// ClientIP returns the client's address. If the request came through trusted
-// proxies, that is the last address in X-Forwarded-For that does not belong to
-// one of them.
-func (c *call) ClientIP() netip.Addr {
-	if c.client.IsValid() {
-		return c.client
-	}
-	c.client = peerAddr(c.ctx)
-	if c.live.trusts(c.client) {
-		c.client, _ = c.live.behind(c.client, c.ctx.Request.Header.PeekAll(fasthttp.HeaderXForwardedFor))
-	}
-	return c.client
-}
-
-// behind returns the client of a trusted proxy, by the lines of X-Forwarded-For. They
-// count as one list. The nearest proxy has written the end of it. isFirstHop says that the list begins with the client.
-func (l *live) behind(client netip.Addr, lines [][]byte) (_ netip.Addr, isFirstHop bool) {
-	for i, line := range slices.Backward(lines) {
-		for rest := line; len(rest) > 0; {
-			last := rest
-			if i := bytes.LastIndexByte(rest, ','); i >= 0 {
-				rest, last = rest[:i], rest[i+1:]
-			} else {
-				rest = nil
-			}
-			addr, ok := forwardedAddr(asString(bytes.TrimSpace(last)))
-			if !ok {
-				return client, false
-			}
-			client, isFirstHop = addr, i == 0 && len(rest) == 0
-			if !l.trusts(addr) {
-				return client, isFirstHop
-			}
-		}
-	}
-	return client, isFirstHop
-}
-
-// forwardedAddr reads an address from X-Forwarded-For. Some proxies add a port.
-func forwardedAddr(text string) (netip.Addr, bool) {
-	addr, err := netip.ParseAddr(strings.Trim(text, "[]"))
-	if err != nil {
-		withPort, err := netip.ParseAddrPort(text)
-		if err != nil {
-			return addr, false
-		}
-		addr = withPort.Addr()
-	}
-	return addr.Unmap().WithZone(""), true
-}
-
 // ClientZone returns the zone in the header Edgecache-Zone. Without this
 // header, it returns the zone that is configured for the client's network or,
 // if there is none, the zone of this node.
@@ -242,7 +191,7 @@ func (c *call) findZone() string {
 }
 
 // NetworkZone implements [registry.ZoneAttrs].
-func (c *call) NetworkZone() string { return c.port.server.ZoneOf(c.ClientIP()) }
+func (c *call) NetworkZone() string { return c.port.server.ZoneOf(c.senderIP()) }
 
 // ZoneOf returns the zone that is configured for a client's network or, if there
 // is none, the zone of this node.

@@ -72,7 +72,7 @@
 //	routes.go, table.go, serve.go                      all routes; matching a path; the way of a request
 //	server.go, port.go, options.go, live.go            the two ports, settings and all limits of a request, what a reload changes
 //	conn*.go, tls.go, http2.go                         connections and their write timeout; certificates; HTTP/2
-//	call.go, param.go, body.go, name.go                a request; decoding its parameters, JSON body and name
+//	call*.go, param.go, body.go, name.go               a request and its client; decoding its parameters, JSON body and name
 //	lookup.go, list.go, batch.go, results*.go          lookups of one name, of all, and of a batch
 //	document.go, values.go, search*.go, tools.go       documents; writes of values; search for tools and skills
 //	write.go, headers.go, pieces.go                    the headers and bodies of answers

@@ -66,7 +66,7 @@ func (s *Server) Read(way string, client netip.Addr, service registry.Key) {
 
 // reader returns who reads, and in which way.
 func (c *call) reader() readers.Client {
-	r := readers.Client{Address: c.ClientIP(), Token: c.ClientToken(), Way: classNames[c.class]}
+	r := readers.Client{Address: c.senderIP(), Token: c.ClientToken(), Way: classNames[c.class]}
 	switch {
 	case c.class == classFace:
 		r.Way = c.protocol

@@ -188,7 +188,7 @@ func (p *port) clientOf(c *call) *clientlimit.Client {
 	if cn := connOf(c.ctx); cn != nil && len(c.live.trusted) == 0 {
 		return cn.client
 	}
-	return p.clients.Get(c.ClientIP())
+	return p.clients.Get(c.senderIP())
 }
 
 // maxPath is the longest path that is accepted, in bytes. The longest name

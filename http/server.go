@@ -60,6 +60,8 @@ type Server struct {
 
 	toolFinder, skillFinder *finder
 
+	warnedOfUnknown atomic.Int64 // when [Server.warnOfUnknownClient] last did, in Unix seconds
+
 	readers   readers.Table
 	toolIndex registry.Owner // keeps a toolsearch.Index with each record of kind tools
 	profiling sync.Mutex     // held while a profile is taken, so that there is one at a time

@@ -83,11 +83,25 @@ var (
 // NameClient reports whether a header says for which client a request is made.
 func (h Fields) NameClient() bool {
 	for _, f := range h {
-		if traitsOf(f.Name, traitClaimsAddress) != 0 && (f.Name != "Forwarded" || forPair.MatchString(f.Value)) {
+		if NamesClient(f) {
 			return true
 		}
 	}
 	return false
+}
+
+// NamesClient reports whether a header, whose name is canonical, says for which client a request is made.
+func NamesClient(f Field) bool {
+	return traitsOf(f.Name, traitClaimsAddress) != 0 && (f.Name != "Forwarded" || forPair.MatchString(f.Value))
+}
+
+// MayHideClient reports whether the client of a request is unknown if the request names one. That holds on all ports.
+// The sender is the node's peer, or whom the trusted proxies in front name. isFirstHop says that they name nobody before it.
+//
+// A private sender that names a client is probably a balancer, whose own address has the rights of the office.
+// But anybody could make up its claim. So origins, registries, filters and guards get neither.
+func MayHideClient(sender netip.Addr, isFirstHop bool) bool {
+	return !isFirstHop && !allowlist.IsPublic(sender)
 }
 
 // WithClient puts an address in place of each that the headers name. To leave a header out would not do, because

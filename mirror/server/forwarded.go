@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/edgecache/edgecache/internal/netio/access"
-	"github.com/edgecache/edgecache/internal/netio/allowlist"
 	"github.com/edgecache/edgecache/mirror"
 )
 
@@ -15,8 +14,7 @@ import (
 //	names nobody, or has a public address         is the sender
 //	names somebody, and has a private address     is unknown
 //
-// The second sender is probably a balancer, whose own address has the rights of the office. But anybody could make
-// up its claim. So the origin gets neither, and filters and guards judge the same address that the origin does.
+// [mirror.MayHideClient] has the reason. Filters and guards judge the same address that the origin does.
 
 const headerFor, headerProto = "X-Forwarded-For", "X-Forwarded-Proto"
 
@@ -44,7 +42,7 @@ func (c *conn) vouch() error {
 // vouchForAddress finds the client of a request that names one.
 func (c *conn) vouchForAddress() {
 	sender, isFirstHop := c.guest.Sender()
-	if !isFirstHop && !allowlist.IsPublic(sender) {
+	if mirror.MayHideClient(sender, isFirstHop) {
 		c.guest.SetClientIP(c.setup.unknownClient)
 		c.noteUnknownClient(sender)
 	}
