@@ -33,6 +33,30 @@ func TestTheFirstRequestAfterAQuietTimeWaitsForDNS(t *testing.T) {
 	})
 }
 
+func TestOnlyTheFirstRequestWaitsForDNSThatHangs(t *testing.T) {
+	dns := nameserver.Start(t, nameserver.OldIP)
+	names, h := connectedTo(t)
+	h.asked = h.asked.Add(-time.Minute)
+	dns.Hang()
+	names.LastMove(t.Context(), nameserver.Host)
+	first := runningLookup(names, h)
+	for range 100 { // if each waited, the resolver would give up meanwhile
+		names.Moves(t.Context())
+		if found, err := names.Lookup(t.Context(), nil, nameserver.Host); err != nil || found[0].String() != nameserver.OldIP {
+			t.Fatalf("got %v, %v", found, err)
+		}
+		if first == nil || runningLookup(names, h) != first {
+			t.Fatal("the requests have waited for the end of the lookup")
+		}
+	}
+}
+
+func runningLookup(names *Names, h *host) *lookup {
+	names.mu.Lock()
+	defer names.mu.Unlock()
+	return h.lookup
+}
+
 func TestAKeptConnectionCostsNoAllocationAndNoLookup(t *testing.T) {
 	testkit.WithoutRace(t)
 	nameserver.Start(t, nameserver.OldIP)

@@ -137,6 +137,32 @@ func TestNewConnectionsTakeTheLastAddressesWhileDNSFails(t *testing.T) {
 	})
 }
 
+func TestRequestsGoOnWhileDNSHangs(t *testing.T) {
+	server := func(name string) string {
+		return testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/close" {
+				w.Header().Set("Connection", "close")
+			}
+			fmt.Fprint(w, name)
+		})).URL
+	}
+	move := nameserver.StartMove(t, server("old"), server("new"))
+	client := &http.Client{Transport: outbound.NewPool(outbound.Transport(outbound.TransportOptions{}), certs.Client{})}
+	defer client.CloseIdleConnections()
+	base := "http://" + move.Address
+	if err := answers(client, base, "old"); err != nil {
+		t.Fatal(err)
+	}
+	move.Hang()
+	for _, path := range []string{"/", "/close", "/close", "/close", "/", "/"} {
+		if err := answers(client, base+path, "old"); err != nil {
+			t.Fatalf("%s while DNS hangs: %v", path, err)
+		}
+	}
+	move.Now()
+	testkit.Eventually(t, "the move after the hang", func() error { return answers(client, base, "new") })
+}
+
 func TestAnIPAddressAsksNoDNS(t *testing.T) {
 	dns := nameserver.Start(t)
 	s := testkit.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))

@@ -20,6 +20,7 @@ type Server struct {
 	mu        sync.Mutex // protects the fields below
 	addresses []string   // none: the name does not exist
 	failing   bool
+	hanging   chan struct{} // closed when the server answers again; nil: it does
 	questions int
 }
 
@@ -52,17 +53,40 @@ func Start(t testing.TB, addresses ...string) *Server {
 	former := current.Swap(new(socket.LocalAddr().String()))
 	t.Cleanup(func() {
 		current.Store(former)
+		s.Set()
 		_ = socket.Close() // that only ends serve
 		serving.Wait()
 	})
 	return s
 }
 
-// Set gives the name these IPv4 addresses, and ends a failure. Without any, the name does not exist.
+// Set gives the name these IPv4 addresses, and ends a failure or a hang. Without any, the name does not exist.
 func (s *Server) Set(addresses ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.addresses, s.failing = addresses, false
+	if s.hanging != nil {
+		close(s.hanging)
+		s.hanging = nil
+	}
+}
+
+// Hang holds back all answers until the next Set.
+func (s *Server) Hang() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.hanging = make(chan struct{})
+}
+
+// await counts a question, and returns when the server answers.
+func (s *Server) await() {
+	s.mu.Lock()
+	s.questions++
+	hanging := s.hanging
+	s.mu.Unlock()
+	if hanging != nil {
+		<-hanging
+	}
 }
 
 // Fail answers each question with SERVFAIL.
@@ -89,6 +113,7 @@ func (s *Server) serve(socket net.PacketConn) {
 		if query.Unpack(buffer[:n]) != nil || len(query.Questions) != 1 {
 			continue
 		}
+		s.await()
 		if packed, err := s.answer(&query).Pack(); err == nil {
 			_, _ = socket.WriteTo(packed, client) // the client may have left
 		}
@@ -98,7 +123,6 @@ func (s *Server) serve(socket net.PacketConn) {
 func (s *Server) answer(query *dnsmessage.Message) *dnsmessage.Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.questions++
 	m := &dnsmessage.Message{Header: dnsmessage.Header{ID: query.ID, Response: true, RecursionAvailable: true}, Questions: query.Questions}
 	switch q := query.Questions[0]; {
 	case s.failing:

@@ -164,6 +164,13 @@ func (r *Relay) applyLocked(l *link) bool {
 // Carried returns the bytes that all connections have carried, in both directions.
 func (r *Relay) Carried() int64 { return r.carried.Load() }
 
+// Connections returns how many are open.
+func (r *Relay) Connections() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.links)
+}
+
 // PeakConnections returns how many connections have been open at the same time.
 func (r *Relay) PeakConnections() int {
 	r.mu.Lock()
