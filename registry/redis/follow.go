@@ -36,14 +36,14 @@ func (s *Source) Follow(ctx context.Context, apply func(registry.Batch) (remembe
 
 // follow is [Source.Follow] for one client.
 func (s *Source) follow(ctx context.Context, apply func(registry.Batch) (remember bool, err error)) error {
-	moves := s.link.followNames(ctx)
 	client, err := s.link.get(ctx)
 	if err != nil {
 		s.reportFailure(err)
 		return explain(err)
 	}
+	defer client.calls.End()
 	ctx, end := context.WithCancelCause(ctx)
-	f := &follower{source: s, client: client, moves: moves, in: newInbox(), checked: make(chan struct{}, 1), end: end}
+	f := &follower{source: s, client: client, in: newInbox(), checked: make(chan struct{}, 1), end: end}
 	defer f.close()
 	if err := f.open(ctx); err != nil {
 		err = causeOf(ctx, err)
@@ -88,8 +88,7 @@ func (s *Source) reportFailure(err error) {
 // A follower is one call of follow.
 type follower struct {
 	source    *Source
-	client    rueidis.Client
-	moves     uint64   // of the servers' names, before the client was taken
+	client    *sharedClient
 	masters   []string // their addresses
 	missing   error    // why the changes of a further server are not heard; nil: all are
 	listeners []*listener
@@ -198,7 +197,7 @@ func lookEvery(c rueidis.Client) time.Duration {
 
 // sameAddresses returns an error once the name of a server has moved.
 func (f *follower) sameAddresses(ctx context.Context) error {
-	if f.source.link.followNames(ctx) > f.moves {
+	if f.source.link.followNames(ctx) > f.client.moves {
 		return outbound.ErrMoved
 	}
 	return nil

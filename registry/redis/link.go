@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/fetch"
+	"github.com/edgecache/edgecache/registry/internal/inuse"
 )
 
 // A link has the client of a source. The client connects when it is made, so
@@ -25,28 +26,64 @@ type link struct {
 	names   outbound.Names
 
 	mu      sync.Mutex // protects the fields below
-	client  rueidis.Client
+	client  *sharedClient
 	opening *opening // nil: nobody is opening a client
 	closed  bool
 	search  search
-	moves   uint64 // of names, at the last call
 	running sync.WaitGroup
+}
+
+// A sharedClient is the client that all calls use, until a move or a failover replaces it.
+type sharedClient struct {
+	rueidis.Client
+	calls        inuse.Calls
+	moves        uint64 // of the servers' names, before it was made
+	releaseNames func()
+}
+
+// Close ends the connections, and the calls under way.
+func (c *sharedClient) Close() {
+	c.Client.Close()
+	c.releaseNames()
+}
+
+func (l *link) newClient() (*sharedClient, error) {
+	moves := l.names.Moves(context.Background())
+	client, err := l.open()
+	if err != nil {
+		return nil, err
+	}
+	c := &sharedClient{Client: client, moves: moves, releaseNames: func() {}}
+	if client.Mode() != rueidis.ClientModeStandalone { // it goes on with the IP addresses that the servers tell
+		c.releaseNames = l.names.Hold()
+	}
+	return c, nil
 }
 
 // An opening is one attempt to make a client. The fields count once done is
 // closed.
 type opening struct {
 	done   chan struct{}
-	client rueidis.Client
+	client *sharedClient
 	err    error
 }
 
 var errClosed = errors.New("the registry is closed")
 
-// get returns the client, and makes it if there is none. All callers share one
+// get returns the client for one call, which the caller must end with calls.End.
+func (l *link) get(ctx context.Context) (*sharedClient, error) {
+	for {
+		l.followNames(ctx)
+		c, err := l.current(ctx)
+		if err != nil || c.calls.Begin() {
+			return c, err
+		}
+	}
+}
+
+// current returns the client, and makes it if there is none. All callers share one
 // attempt, and each waits for it until its own context ends.
-func (l *link) get(ctx context.Context) (rueidis.Client, error) {
-	l.followNames(ctx)
+func (l *link) current(ctx context.Context) (*sharedClient, error) {
 	l.mu.Lock()
 	if l.closed || l.client != nil {
 		defer l.mu.Unlock()
@@ -76,25 +113,24 @@ func (l *link) followNames(ctx context.Context) uint64 {
 	moves := l.names.Moves(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if old := l.client; old != nil && moves > l.moves && !l.closed {
+	if old := l.client; old != nil && moves > old.moves && !l.closed {
 		l.client = nil
 		l.running.Go(func() { l.drain(old) })
 	}
-	l.moves = max(l.moves, moves)
 	return moves
 }
 
-// drain closes a client that was replaced, after a while for the calls under way.
-func (l *link) drain(old rueidis.Client) {
+// drain closes a client that was replaced, once the calls under way have ended.
+func (l *link) drain(old *sharedClient) {
 	select {
 	case <-l.closing:
-	case <-time.After(applyTimeout):
+	case <-old.calls.Retire():
 	}
 	old.Close()
 }
 
 func (l *link) run(o *opening) {
-	client, err := l.open()
+	client, err := l.newClient()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err == nil && l.closed {
@@ -111,7 +147,7 @@ func (l *link) run(o *opening) {
 func (l *link) drop(client rueidis.Client) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.client == client && client != nil {
+	if l.client == client {
 		l.client = nil
 		client.Close()
 	}
@@ -139,7 +175,7 @@ type search struct {
 }
 
 // replace opens another client in the background, and takes it in place of old if better says
-// so. Calls under way keep the old one for a while. The channel is closed when the try has ended.
+// so. Calls under way keep the old one. The channel is closed when the try has ended.
 func (l *link) replace(old rueidis.Client, better func(rueidis.Client) bool) (done <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -153,13 +189,14 @@ func (l *link) replace(old rueidis.Client, better func(rueidis.Client) bool) (do
 		return ended
 	}
 	l.search.done = ended
+	former := l.client
 	l.running.Go(func() {
-		next, err := l.open()
-		replaced := l.endSearch(old, next, err == nil && better(next))
+		next, err := l.newClient()
+		replaced := l.endSearch(former, next, err == nil && better(next))
 		close(ended)
 		switch {
 		case replaced:
-			l.drain(old)
+			l.drain(former)
 		case err == nil:
 			next.Close()
 		}
@@ -167,7 +204,7 @@ func (l *link) replace(old rueidis.Client, better func(rueidis.Client) bool) (do
 	return ended
 }
 
-func (l *link) endSearch(old, next rueidis.Client, better bool) (replaced bool) {
+func (l *link) endSearch(old, next *sharedClient, better bool) (replaced bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if better && l.client == old && !l.closed {

@@ -122,6 +122,23 @@ func TestACluster(t *testing.T) {
 	}
 }
 
+// startSentinels starts three, which call the master users.
+func startSentinels(t *testing.T, path string, master *server) (sentinels []*server) {
+	t.Helper()
+	host, port, _ := net.SplitHostPort(master.address)
+	for range 3 {
+		config := write(t, filepath.Join(t.TempDir(), "sentinel.conf"), fmt.Sprintf("sentinel monitor users %s %s 2\nsentinel down-after-milliseconds users 500\nsentinel failover-timeout users 3000\n", host, port))
+		s := prepare(t, path)
+		s.Args = append([]string{config, "--sentinel"}, s.Args[:6]...)
+		s.start()
+		sentinels = append(sentinels, s)
+	}
+	for _, s := range sentinels {
+		testkit.Until(t, "the sentinels know each other", func() bool { return s.says("INFO sentinel", "sentinels=3") })
+	}
+	return sentinels
+}
+
 func TestSentinels(t *testing.T) {
 	path := installed(t, "redis")
 	master := prepare(t, path, "--repl-diskless-sync-delay", "0")
@@ -130,17 +147,10 @@ func TestSentinels(t *testing.T) {
 	replica := prepare(t, path, "--replicaof", host+" "+port)
 	replica.start()
 	testkit.Until(t, "the replica follows", func() bool { return replica.says("INFO replication", "master_link_status:up") })
-	var sentinels []*server
 	var addresses registry.Strings
-	for range 3 {
-		config := write(t, filepath.Join(t.TempDir(), "sentinel.conf"), fmt.Sprintf("sentinel monitor users %s %s 2\nsentinel down-after-milliseconds users 500\nsentinel failover-timeout users 3000\n", host, port))
-		s := prepare(t, path)
-		s.Args = append([]string{config, "--sentinel"}, s.Args[:6]...)
-		s.start()
-		sentinels, addresses = append(sentinels, s), append(addresses, s.address)
-	}
-	for _, s := range sentinels {
-		testkit.Until(t, "the sentinels know each other", func() bool { return s.says("INFO sentinel", "slaves=1,sentinels=3") })
+	for _, s := range startSentinels(t, path, master) {
+		testkit.Until(t, "the sentinel knows the replica", func() bool { return s.says("INFO sentinel", "slaves=1") })
+		addresses = append(addresses, s.address)
 	}
 	for _, at := range []registry.Strings{addresses, addresses[:1]} {
 		if _, err := lookup(t, master.open(func(o *redis.Options) { o.Address = at }), "a", nil); err == nil || !strings.Contains(err.Error(), "set sentinel.master") {

@@ -23,6 +23,7 @@ func (s *Source) List(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, s.failed(ctx, err)
 	}
+	defer client.calls.End()
 	masters, err := mastersOf(ctx, client, s.options.Timeout)
 	if err != nil {
 		return nil, s.failed(ctx, err)

@@ -20,6 +20,7 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	if err != nil {
 		return nil, s.failed(ctx, err)
 	}
+	defer client.calls.End()
 	heard := s.trial.heard(ctx, s, client, key)
 	v, err := read(ctx, client, key, int64(s.options.MaxBytes))
 	if large, ok := errors.AsType[errTooLarge](err); ok {

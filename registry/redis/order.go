@@ -172,6 +172,7 @@ func (o *order) each(ctx context.Context, writes []feed.Write,
 	if err != nil {
 		return o.s.failed(ctx, err)
 	}
+	defer client.calls.End()
 	for part := range slices.Chunk(writes, mostPipelined) {
 		commands := make([]rueidis.Completed, len(part))
 		for i, w := range part {

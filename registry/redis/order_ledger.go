@@ -55,6 +55,7 @@ func (o *order) enter(ctx context.Context, newest feed.Stamp) (floor string, err
 	if err != nil {
 		return "", o.s.failed(ctx, err)
 	}
+	defer c.calls.End()
 	call, cancel := context.WithTimeout(ctx, applyTimeout)
 	defer cancel()
 	before := o.entries.Load()
@@ -98,6 +99,7 @@ func (o *order) Announce(ctx context.Context) {
 		prefixes = []string{""}
 	}
 	if c, err := o.s.link.get(ctx); err == nil { // the next write reports what fails
+		defer c.calls.End()
 		_ = o.s.check(c, c.Do(ctx, c.B().Eval().Script(announceLua).Numkeys(1).Key(feedsKey).Arg(o.seconds()).Arg(prefixes...).Build()).Error())
 	}
 }

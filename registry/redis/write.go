@@ -44,14 +44,18 @@ func (s *Source) Write(ctx context.Context, name string, w *registry.Write) (*re
 	if err != nil {
 		return nil, s.failed(ctx, err)
 	}
+	defer client.calls.End()
 	err = s.writeWith(ctx, client, key, w)
 	if isDemoted(err) { // the server has refused the write, so it can be sent again
 		select {
 		case <-s.seekMaster(client):
 		case <-ctx.Done():
 		}
-		if next, bad := s.link.get(ctx); bad == nil && next != client {
-			err = s.writeWith(ctx, next, key, w)
+		if next, bad := s.link.get(ctx); bad == nil {
+			defer next.calls.End()
+			if next != client {
+				err = s.writeWith(ctx, next, key, w)
+			}
 		}
 	}
 	if err != nil || w.Delete {

@@ -120,6 +120,27 @@ func (n *Names) Track(conn net.Conn, name string, addr netip.Addr) net.Conn {
 	return &trackedConn{Conn: conn, names: n, host: h, addr: addr, at: h.connected(addr, time.Now())}
 }
 
+// Hold counts the addresses that have connections now as in use, until release is called. That is for a
+// client which learns further servers from the first, and may then have no connection to the name any more.
+func (n *Names) Hold() (release func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	var undo []func()
+	for _, h := range n.hosts {
+		for addr := range h.used {
+			at := h.connected(addr, time.Now())
+			undo = append(undo, func() { h.disconnected(addr, at) })
+		}
+	}
+	return sync.OnceFunc(func() {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		for _, disconnect := range undo {
+			disconnect()
+		}
+	})
+}
+
 // HasMoved reports whether the host name of a connection has left its address. conn is a result of
 // [Names.Dial] or [Names.Track], without anything around it. HasMoved never waits.
 func HasMoved(conn net.Conn) bool {
