@@ -19,11 +19,11 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
-	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/internal/netio/certs"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry"
+	"github.com/edgecache/edgecache/registry/internal/inuse"
 )
 
 // A client calls the members of one etcd cluster. The official client connects
@@ -42,13 +42,16 @@ type client struct {
 	names    outbound.Names
 	draining sync.WaitGroup // the connections from before a move
 
-	mu    sync.Mutex // protects the fields below
-	conn  *clientv3.Client
-	moves uint64 // of names, at the last call
+	mu   sync.Mutex // protects conn
+	conn *connection
 }
 
-// drainTime is how long calls under way keep a connection whose host name has moved.
-const drainTime = 30 * time.Second
+// A connection is shared by all calls, until it fails or the name of a member moves.
+type connection struct {
+	*clientv3.Client
+	calls inuse.Calls
+	moves uint64 // of the members' names, before it was opened
+}
 
 func newClient(o Options) (*client, error) {
 	endpoints, encrypted, err := o.endpoints()
@@ -84,18 +87,20 @@ func (c *client) followNames(ctx context.Context) uint64 {
 	moves := c.names.Moves(ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if old := c.conn; old != nil && moves > c.moves {
+	if old := c.conn; old != nil && moves > old.moves {
 		c.conn = nil
 		c.draining.Go(func() {
-			_ = retry.Sleep(c.ctx, drainTime) // the client's end also ends the calls
-			_ = old.Close()                   // it says only that its context has ended
+			select {
+			case <-old.calls.Retire():
+			case <-c.ctx.Done():
+			}
+			_ = old.Close() // it says only that its context has ended
 		})
 	}
-	c.moves = max(c.moves, moves)
 	return moves
 }
 
-func (c *client) current() *clientv3.Client {
+func (c *client) current() *connection {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.conn
@@ -103,7 +108,7 @@ func (c *client) current() *clientv3.Client {
 
 // forget closes a connection, so that the next call opens another and logs in
 // anew. conn may be nil.
-func (c *client) forget(conn *clientv3.Client) {
+func (c *client) forget(conn *connection) {
 	c.mu.Lock()
 	mine := conn != nil && c.conn == conn
 	if mine {
@@ -115,9 +120,19 @@ func (c *client) forget(conn *clientv3.Client) {
 	}
 }
 
-// connect returns the connection. If there is none, it makes one and logs in.
-func (c *client) connect(ctx context.Context) (*clientv3.Client, error) {
-	c.followNames(ctx)
+// connect returns the connection for one call, which the caller must end with calls.End.
+func (c *client) connect(ctx context.Context) (*connection, error) {
+	for {
+		conn, err := c.open(ctx)
+		if err != nil || conn.calls.Begin() {
+			return conn, err
+		}
+	}
+}
+
+// open returns the connection. If there is none, it makes one and logs in.
+func (c *client) open(ctx context.Context) (*connection, error) {
+	moves := c.followNames(ctx)
 	if conn := c.current(); conn != nil {
 		return conn, nil
 	}
@@ -133,14 +148,14 @@ func (c *client) connect(ctx context.Context) (*clientv3.Client, error) {
 	if c.ctx.Err() != nil {
 		return nil, errClosed
 	}
-	conn, err := c.login(ctx)
+	official, err := c.login(ctx)
 	if err != nil {
 		return nil, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.conn = conn
-	return conn, nil
+	c.conn = &connection{Client: official, moves: moves}
+	return c.conn, nil
 }
 
 // login makes a connection. Without a user, it does not wait for that.
@@ -196,6 +211,7 @@ func (c *client) get(ctx context.Context, r *etcdserverpb.RangeRequest) (*etcdse
 	if err != nil {
 		return nil, c.upstream(ctx, conn, err, r.Key)
 	}
+	defer conn.calls.End()
 	resp, err := etcdserverpb.NewKVClient(conn.ActiveConnection()).Range(clientv3.WithRequireLeader(ctx), r, everything())
 	return resp, c.upstream(ctx, conn, err, r.Key)
 }
@@ -215,7 +231,7 @@ func (c *client) limit(ctx context.Context) (context.Context, context.CancelFunc
 // upstream wraps the reason why etcd has not answered a call with the context
 // ctx, which asked for keys that begin with prefix. If etcd refuses the user,
 // the next call logs in anew.
-func (c *client) upstream(ctx context.Context, conn *clientv3.Client, err error, prefix []byte) error {
+func (c *client) upstream(ctx context.Context, conn *connection, err error, prefix []byte) error {
 	if err == nil {
 		return nil
 	}

@@ -19,6 +19,7 @@ func (c *client) stream(ctx context.Context, prefix string, from int64, answers 
 	if err != nil {
 		return c.upstream(ctx, conn, err, []byte(prefix))
 	}
+	defer conn.calls.End()
 	ctx, cancel := context.WithCancel(clientv3.WithRequireLeader(ctx))
 	var asking sync.WaitGroup
 	defer asking.Wait()
@@ -101,6 +102,7 @@ func (c *client) lives(ctx context.Context, lease int64) bool {
 	if err != nil {
 		return false
 	}
+	defer conn.calls.End()
 	answer, err := etcdserverpb.NewLeaseClient(conn.ActiveConnection()).LeaseTimeToLive(ctx, &etcdserverpb.LeaseTimeToLiveRequest{ID: lease})
 	return err == nil && answer.TTL > 0
 }
