@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -44,6 +45,8 @@ type client struct {
 	rpc     atomic.Pointer[conn] // the newest connection; nil: none yet
 	failed  failure              // the last connection that could not be opened; belongs to whoever has dialing
 	slow    bool                 // that attempt has timed out; belongs to the same
+
+	draining sync.WaitGroup // the connections from before a move; belongs to the same
 }
 
 // newClient returns a client, or an error that lists all mistakes in o. It
@@ -81,6 +84,7 @@ func (c *client) close() {
 	if cn := c.rpc.Load(); cn != nil {
 		cn.close(errClosed)
 	}
+	c.draining.Wait()
 	c.dialing.give()
 	c.http.Close()
 	c.door.Close()
@@ -133,6 +137,10 @@ func (c *client) send(ctx context.Context, cn *conn, kind string, request, respo
 	if err != nil {
 		return c.upstream(ctx, err)
 	}
+	if !cn.calls.Begin() {
+		return c.upstream(ctx, cn.why())
+	}
+	defer cn.calls.End()
 	return c.loggedIn(ctx, func(token string) error {
 		p := rpc.Payload{Kind: kind, Body: body}
 		if token != "" {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
+	"github.com/edgecache/edgecache/registry/internal/inuse"
 	"github.com/edgecache/edgecache/registry/internal/stall"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
@@ -51,12 +52,15 @@ type conn struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
+	hasMoved func() bool // the server's name has left the connection's address
+	calls    inuse.Calls
+
 	sending sync.Mutex // protects the stream's sending side
 
 	stalled atomic.Bool // the server owes a sign of life
 	checked bell        // rings after stalled was written
 
-	lost  chan struct{} // closed when the connection has ended
+	lost  chan struct{} // closed when the connection takes no more calls
 	found sync.Map      // has the names of the MCP servers or agents that the server has described
 
 	mu     sync.Mutex // protects the fields below
@@ -81,19 +85,21 @@ func (c *client) openConn(ctx context.Context, s server) (*conn, error) {
 	}
 	life, cancel := context.WithCancel(context.Background())
 	cn := &conn{server: s, channel: channel, pushed: c.pushed, cancel: cancel, lost: make(chan struct{})}
+	host, _, _ := net.SplitHostPort(s.rpc)
+	moves := c.names.Moves(ctx)
+	cn.hasMoved = func() bool { return c.names.LastMove(life, host) > moves }
 	defer context.AfterFunc(ctx, cancel)()
 	if err := cn.open(ctx, life, c.options.Namespace); err != nil {
 		cancel()
 		_ = channel.Close() // nothing uses it yet
 		return nil, fmt.Errorf("gRPC at %s: %w", s.rpc, err)
 	}
-	host, _, _ := net.SplitHostPort(s.rpc)
-	move := c.names.LastMove(ctx, host)
-	hasMoved := func() bool { return c.names.LastMove(life, host) > move }
 	cn.running.Go(cn.receive)
 	cn.running.Go(func() {
-		cn.stayAlive(life, c.probe, c.options.PingFailed, hasMoved)
-		if c.ctx.Err() == nil && !errors.Is(cn.why(), outbound.ErrMoved) {
+		cn.stayAlive(life, c.probe, c.options.PingFailed)
+		cn.cancel()
+		_ = channel.Close() // calls are left only if the connection has failed, and [client.call] repeats those
+		if c.ctx.Err() == nil && !cn.hasRetired() {
 			c.options.PingFailed()
 		}
 	})
@@ -210,8 +216,9 @@ func (cn *conn) receive() {
 var errSilent = errors.New("no sign of life")
 
 // stayAlive asks the server for a sign of life at regular times. It waits while all servers
-// stand still, because a new connection has to subscribe to every service again. It returns when the connection has ended.
-func (cn *conn) stayAlive(ctx context.Context, probe func(context.Context) error, overdue func(), hasMoved func() bool) {
+// stand still, because a new connection has to subscribe to every service again. It returns when the connection has ended,
+// or has retired and finished its calls.
+func (cn *conn) stayAlive(ctx context.Context, probe func(context.Context) error, overdue func()) {
 	ping := stall.Ping{
 		Timeout: beatTimeout,
 		Ask: func(ctx context.Context) error {
@@ -225,16 +232,20 @@ func (cn *conn) stayAlive(ctx context.Context, probe func(context.Context) error
 	}
 	tick := time.NewTicker(beat)
 	defer tick.Stop()
+	lost := cn.lost
+	var drained <-chan struct{}
 	for {
 		select {
 		case <-ctx.Done():
 			return
+		case <-drained:
+			return
+		case <-lost:
+			lost, drained = nil, cn.calls.Retire()
+			continue
 		case <-tick.C:
 		}
-		if hasMoved() { // all calls only read, and [client.call] repeats those under way
-			cn.end(outbound.ErrMoved)
-			return
-		}
+		cn.followName()
 		err := ping.Run(ctx)
 		if err != nil {
 			cn.end(fmt.Errorf("%w: %w", errSilent, err))
@@ -249,14 +260,30 @@ func (cn *conn) setStalled(stalled bool) {
 	cn.checked.ring()
 }
 
-// end marks the connection as lost, for the first of all reasons.
+// followName retires the connection if the server's name has moved. Watches and new calls then
+// go to the next connection. The stream stays open, because Nacos refuses the calls of a client without one.
+func (cn *conn) followName() {
+	if cn.hasMoved() {
+		cn.markLost(outbound.ErrMoved)
+		cn.calls.Retire()
+	}
+}
+
+func (cn *conn) hasRetired() bool { return errors.Is(cn.why(), outbound.ErrMoved) }
+
+// end marks the connection as lost, and ends its stream.
 func (cn *conn) end(reason error) {
+	cn.markLost(reason)
+	cn.cancel()
+}
+
+// markLost keeps the first of all reasons.
+func (cn *conn) markLost(reason error) {
 	cn.mu.Lock()
 	defer cn.mu.Unlock()
 	if cn.reason == nil {
 		cn.reason = fmt.Errorf("connection to %s lost: %w", cn.server.rpc, reason)
 		close(cn.lost)
-		cn.cancel()
 	}
 }
 

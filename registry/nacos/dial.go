@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/registry/nacos/rpc"
 )
 
@@ -20,8 +19,11 @@ const slowDialTimeout = 4 * beatTimeout
 // connection returns the open connection, or opens one to the first server that
 // accepts it. Callers that wait for the same attempt share its error.
 func (c *client) connection(ctx context.Context) (*conn, error) {
-	if cn := c.rpc.Load(); cn != nil && !cn.isLost() {
-		return cn, nil
+	if cn := c.rpc.Load(); cn != nil {
+		cn.followName()
+		if !cn.isLost() {
+			return cn, nil
+		}
 	}
 	began := time.Now()
 	if err := c.dialing.take(ctx); err != nil {
@@ -57,11 +59,15 @@ func (c *client) connection(ctx context.Context) (*conn, error) {
 // that the old server has named, if it is one of the configured ones, or else
 // the one after it.
 func (c *client) leave(old *conn) {
-	old.close(errClosed)
 	c.rpc.Store(nil)
-	if errors.Is(old.why(), outbound.ErrMoved) { // the server has not failed
+	if old.hasRetired() { // the server has not failed, and the connection closes after its last call
+		c.draining.Go(func() {
+			defer context.AfterFunc(c.ctx, old.cancel)()
+			old.running.Wait()
+		})
 		return
 	}
+	old.close(errClosed)
 	for i, s := range c.servers {
 		if s == old.server {
 			c.http.Servers().Leave(i)

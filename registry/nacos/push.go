@@ -79,12 +79,13 @@ func (b *board) release(srv service, sub *subscription) {
 	}
 }
 
-// post gives a state to all followers of a service.
-func (b *board) post(srv service, st state) {
+// post gives a state to all followers of a service. It ignores the state of a lost
+// connection, because the followers may be with another server by now.
+func (b *board) post(from *conn, srv service, st state) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	sub := b.subscriptions[srv]
-	if sub == nil {
+	if sub == nil || from.isLost() {
 		return
 	}
 	for f := range sub.followers {
@@ -139,7 +140,7 @@ func (s *Source) pushed(cn *conn, p *rpc.Payload) {
 			}
 			return
 		}
-		s.board.post(push.ServiceInfo.service(), st)
+		s.board.post(cn, push.ServiceInfo.service(), st)
 	case "NamingFuzzyWatchChangeNotifyRequest", "NamingFuzzyWatchSyncRequest":
 		s.changed.ring()
 	}
