@@ -37,6 +37,7 @@ type note struct {
 	Sent  int64  `json:"sent"`            // Unix ms: when the first page was asked for
 	Date  int64  `json:"date"`            // the registry's time at the first page, in Unix ms
 	Stale bool   `json:"stale,omitempty"` // a cache in between called one of the pages so
+	Login string `json:"login,omitempty"` // of a page of a scan, see [Source.login]
 	Size  int    `json:"size"`            // of the body; 0 if it brought nothing new
 	Sum   uint32 `json:"sum"`             // of the body
 }

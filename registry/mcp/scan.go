@@ -38,6 +38,7 @@ func (s *Source) scanPage(ctx context.Context) (time.Duration, error) {
 	} else {
 		query.Set("cursor", cursor)
 	}
+	login := s.login()
 	a, err := s.get(ctx, "", "/servers", query)
 	switch {
 	case refused(err) && !bare:
@@ -60,7 +61,7 @@ func (s *Source) scanPage(ctx context.Context) (time.Duration, error) {
 		s.restartScan()
 		return s.o.Interval, s.fail(err)
 	}
-	if err := s.take(note{Kind: kindScan, Next: a.next}, a, a.proof); err != nil {
+	if err := s.take(note{Kind: kindScan, Next: a.next, Login: login}, a, a.proof); err != nil {
 		return s.o.Interval, err
 	}
 	if a.next != "" {
@@ -94,14 +95,16 @@ func (s *Source) endScan(ctx context.Context, missing []string) (time.Duration, 
 	lacked, ask := map[string]bool{}, len(missing) <= mostAsked
 	for _, name := range missing {
 		if s.lacked[name] {
-			a := &answer{body: []byte(`{"servers":[]}`)}
-			if err := s.take(note{Kind: kindServer, Name: name}, a, proof{}); err != nil {
+			if err := s.drop(name); err != nil {
 				return s.o.Interval, err
 			}
 			continue
 		}
 		if ask {
 			err := s.askServer(ctx, name)
+			if isForbidden(err) { // the scan has shown that the login works
+				err = s.drop(name)
+			}
 			if err == nil {
 				continue
 			}

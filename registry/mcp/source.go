@@ -42,6 +42,7 @@ import (
 type Source struct {
 	o         Options
 	client    *fetch.Client
+	token     *outbound.Renewed
 	servers   *servers
 	state     *state
 	told      told
@@ -79,7 +80,7 @@ func New(o Options) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Source{o: o, servers: newServers(int64(o.MaxBytes)), state: newState(),
+	s := &Source{o: o, token: token, servers: newServers(int64(o.MaxBytes)), state: newState(),
 		single: make(chan struct{}, mostSingle), asking: make(chan struct{}, 1), following: make(chan struct{}, 1), pages: pages{read: true}}
 	if o.Directory != "" {
 		s.journal = &journal{dir: o.Directory, of: o.identity()}
@@ -180,6 +181,7 @@ func (s *Source) current(ctx context.Context, name string) (v view, single bool,
 	late, v := s.late(ctx), s.state.view()
 	keptInStep := s.hurried(ctx) || v.age <= 2*s.o.Interval
 	fresh := !late && (registry.IsReadThrough(ctx) || s.followers.Load() > 0 && keptInStep)
+	mayBeHidden := false // a new login works, but has not shown that it may see the name
 	switch {
 	case v.evidence.Stale && v.evidence.Relayed && !s.servers.has(name): // a parent node may know more of one name than its list says
 	case fresh && (v.complete || s.servers.has(name)):
@@ -188,11 +190,16 @@ func (s *Source) current(ctx context.Context, name string) (v view, single bool,
 		err := s.changes(forCopy(ctx))
 		// The answer may have shown that the registry is plain. A cache in between
 		// may renew one name on demand, and not its list.
-		if v = s.state.view(); err != nil || !v.plain && !(v.evidence.Relayed && s.late(ctx)) {
+		v = s.state.view()
+		mayBeHidden = err == nil && s.servers.has(name) && s.isOfFormerLogin()
+		if err != nil || !mayBeHidden && !v.plain && !(v.evidence.Relayed && s.late(ctx)) {
 			return v, false, err
 		}
 	}
 	err = s.askServer(ctx, name)
+	if mayBeHidden && isForbidden(err) {
+		err = s.drop(name)
+	}
 	return v, err == nil, err
 }
 

@@ -19,6 +19,7 @@ type state struct {
 	scanning bool
 	next     string   // cursor of the next page of the scan; "": the first page
 	scan     uint32   // number of the scan under way, or else of the last one
+	login    string   // with which that scan has begun
 	scanned  proof    // of its oldest page
 	missing  []string // names that the last scan has not seen, until somebody has found out why
 

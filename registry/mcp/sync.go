@@ -23,6 +23,7 @@ const (
 // work waits for the task that is due next, and does it. If there is news
 // before, it returns at once.
 func (s *Source) work(ctx context.Context, news <-chan struct{}) {
+	s.followLogin()
 	which, at := s.state.due()
 	timer := time.NewTimer(time.Until(at))
 	defer timer.Stop()
@@ -181,6 +182,7 @@ func (s *Source) learn(n note, elements []serverjson.Element, p proof) (changed 
 	if n.Kind == kindScan && !st.scanning {
 		st.scanning, st.scanned = true, proof{}
 		st.scan++
+		st.login = n.Login
 		if st.confirmed.Asked.IsZero() {
 			st.confirmLocked(p)
 		}
