@@ -38,9 +38,10 @@ func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record)
 	}
 	// A copy whose watch has failed is better than nothing, if the caller sees how
 	// old it is. It proves no absence, and may be older than what the caller has.
+	// It may also be that of a former login, so it does not undo the API's refusal.
 	old := s.full.mirror.Load()
 	hasName := old != nil && old.state(name) != nil
-	takesOld := have == nil && !registry.IsReadThrough(ctx) && ctx.Err() == nil
+	takesOld := have == nil && !registry.IsReadThrough(ctx) && ctx.Err() == nil && statusOf(err) != http.StatusForbidden
 	if !hasName || !takesOld || !registry.AgedSince(ctx, old.confirmedAt()) {
 		return nil, err
 	}
