@@ -188,6 +188,13 @@ pub fn deliberate() {
     host::output_set(host::DELIBERATE, "");
 }
 
+/// Fails a lookup because the registry refuses this one name to the login, which it knows.
+/// To hosts before ABI 1.7, the name is only unreadable.
+pub fn forbidden<T>(text: impl Into<String>) -> Result<T, Error> {
+    host::output_set(host::STATUS, "403");
+    failed(Code::Invalid, text)
+}
+
 /// The time, in milliseconds since 1970 UTC.
 pub fn now() -> u64 {
     host::now_ms() as u64

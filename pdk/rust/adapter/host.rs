@@ -16,6 +16,7 @@ pub const VERSION: i32 = 3;
 pub const EXPIRES: i32 = 4;
 pub const RETRY_AFTER: i32 = 5;
 pub const DELIBERATE: i32 = 6;
+pub const STATUS: i32 = 7;
 
 // Operations of emit.
 pub const UPSERT: i32 = 0;

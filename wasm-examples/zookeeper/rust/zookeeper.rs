@@ -21,7 +21,7 @@ mod tree;
 #[path = "zookeeper/wire.rs"]
 mod wire;
 
-use edgecache::{config, deadline, deliberate, failed, found, json, kv, log, not_found, now, Answer, Code, Error, Level, Names, Started, Watch};
+use edgecache::{config, deadline, deliberate, failed, forbidden, found, json, kv, log, not_found, now, Answer, Code, Error, Level, Names, Started, Watch};
 use options::Options;
 use service::Service;
 use session::Session;
@@ -101,10 +101,11 @@ fn lookup(r: &mut Registry, name: &str, _: Option<&str>) -> Answer {
     let answer = match r.heed(service)? {
         Service::Absent => not_found(),
         Service::Found(record) => found(record, None),
-        Service::Unreadable(why) => {
+        Service::Unreadable(why) => failed(Code::Invalid, why),
+        Service::Closed(why) => {
             // If the base is closed too, the registry has failed, and not only this name.
             Tree::new(&r.options, Purpose::List).step(&mut session)?;
-            failed(Code::Invalid, why)
+            forbidden(why)
         }
     };
     r.session = Some(session);
@@ -173,7 +174,7 @@ fn tell(tree: &mut Tree, w: &mut Watch, deletes: bool) -> Result<(), Error> {
     for name in tree.take_changed() {
         match tree.service(&name) {
             Service::Found(record) => w.upsert(&name, record)?,
-            Service::Unreadable(_) => w.upsert(&name, service::unreadable(&name))?,
+            Service::Unreadable(_) | Service::Closed(_) => w.upsert(&name, service::unreadable(&name))?,
             Service::Absent if deletes => w.delete(&name)?,
             Service::Absent => {}
         }

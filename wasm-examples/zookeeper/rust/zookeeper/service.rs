@@ -14,6 +14,7 @@ pub enum Service {
     Absent,
     Found(String),
     Unreadable(String),
+    Closed(String), // by an ACL
 }
 
 /// The service that has these instances, below a path.

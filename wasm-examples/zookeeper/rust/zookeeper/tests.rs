@@ -178,7 +178,7 @@ fn providers(nodes: &[&str]) -> String {
     let all: Vec<_> = nodes.iter().map(|node| dubbo::read(node)).collect();
     match service::of("a.B", "/dubbo/a.B/providers", all.iter().collect()) {
         Service::Found(json) => instances(json),
-        Service::Unreadable(why) => why,
+        Service::Unreadable(why) | Service::Closed(why) => why,
         Service::Absent => unreachable!(),
     }
 }

@@ -137,9 +137,10 @@ impl<'a> Tree<'a> {
 
     pub fn service(&self, name: &str) -> Service {
         let path = self.absolute(&self.folder_of(name));
+        let only_closed = |folder: &Folder| folder.instances().next().is_some() && folder.instances().all(|i| matches!(i.read, Err(NO_AUTH)));
         match self.find(name) {
             None => Service::Absent,
-            Some(folder) if folder.denied => Service::Unreadable(format!("{}: {}", path, NO_AUTH)),
+            Some(folder) if folder.denied || only_closed(folder) => Service::Closed(format!("{}: {}", path, NO_AUTH)),
             Some(folder) => service::of(name, &path, folder.instances().collect()),
         }
     }
