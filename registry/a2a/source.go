@@ -70,6 +70,12 @@ func (s *Source) Resolved() (values []string) {
 	return values
 }
 
+// HasOwnLogin tells the cache whether an agent gets credentials that no other gets.
+func (s *Source) HasOwnLogin(name string) bool {
+	a := s.agents[name]
+	return a != nil && (a.credentials.TokenFile != "" || len(a.credentials.Headers) > 0)
+}
+
 // Close closes idle connections. Running lookups end with their context.
 func (s *Source) Close() error {
 	s.transports.close()

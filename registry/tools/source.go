@@ -65,6 +65,13 @@ func (s *Source) Excludes(name string) bool {
 	return s.options.From == "" && !slices.ContainsFunc(s.options.Servers, func(own Server) bool { return own.Name == name })
 }
 
+// HasOwnLogin tells the cache whether a server gets credentials that no other gets.
+func (s *Source) HasOwnLogin(name string) bool {
+	return slices.ContainsFunc(s.options.Servers, func(own Server) bool {
+		return own.Name == name && (own.TokenFile != "" || len(own.Headers) > 0)
+	})
+}
+
 // Lookup implements [registry.Source]. All its errors are about this one server.
 func (s *Source) Lookup(ctx context.Context, name string, have *registry.Record) (*registry.Record, error) {
 	to, err := s.find(ctx, name)
