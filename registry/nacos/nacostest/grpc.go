@@ -111,7 +111,7 @@ func (s *Server) handle(client string, p *rpc.Payload, r *request) map[string]an
 	if p.Kind == "InstanceRequest" {
 		return s.registerLocked(cn, p, r)
 	}
-	if s.options.User != "" && (s.token == "" || p.Headers["accessToken"] != s.token) {
+	if !s.mayReadLocked(p.Headers["accessToken"], r.ServiceName) {
 		return refuse(403, "Code: 401, Message: token invalid!.")
 	}
 	name := Service{r.GroupName, r.ServiceName}

@@ -39,6 +39,9 @@ func (s *Server) login(r *http.Request) (int, any) {
 	if w := s.options.Writer; w != "" && r.PostFormValue("username") == w && r.PostFormValue("password") == s.options.Password {
 		return http.StatusOK, map[string]any{"accessToken": WriterToken, "tokenTtl": 18000}
 	}
+	if g := s.options.Guest; g != "" && r.PostFormValue("username") == g && r.PostFormValue("password") == s.options.Password {
+		return http.StatusOK, map[string]any{"accessToken": guestToken, "tokenTtl": 18000}
+	}
 	if !s.knowsLocked(r) {
 		if r.PostFormValue("username") != s.options.User {
 			return http.StatusForbidden, "Access Denied"
@@ -50,6 +53,19 @@ func (s *Server) login(r *http.Request) (int, any) {
 		s.token = "token-" + strconv.Itoa(s.logins)
 	}
 	return http.StatusOK, map[string]any{"accessToken": s.token, "tokenTtl": 18000}
+}
+
+const guestToken = "token-of-the-guest"
+
+// mayReadLocked reports whether a token may read a service, or a list if service is "".
+func (s *Server) mayReadLocked(token, service string) bool {
+	switch {
+	case s.options.User == "":
+		return true
+	case s.options.Guest != "" && token == guestToken:
+		return service != s.options.Closed
+	}
+	return s.token != "" && token == s.token
 }
 
 func (s *Server) knowsLocked(r *http.Request) bool {
@@ -70,7 +86,8 @@ func (s *Server) route(path string, r *http.Request) (int, any) {
 	if writes && s.options.User == "" { // accepted, and without effect
 		status, answer = http.StatusOK, map[string]any{"code": 0}
 	}
-	if status == http.StatusOK && s.options.User != "" && !s.knowsLocked(r) {
+	token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+	if status == http.StatusOK && !s.mayReadLocked(token, r.URL.Query().Get("serviceName")) {
 		return http.StatusForbidden, "Code: 401, Message: token invalid!."
 	}
 	return status, answer

@@ -55,7 +55,9 @@ type Options struct {
 	Major    int    // 3, 2 or 1; it decides which HTTP APIs there are, and version 1 has no gRPC
 	User     string // "": the server needs no login
 	Password string
-	Writer   string      // a second user with the same password, who alone may register instances
+	Writer   string // a second user with the same password, who alone may register instances
+	Guest    string // a third one, who may read all services but Closed
+	Closed   string
 	TLS      *tls.Config // of both ports; nil: plain
 }
 
