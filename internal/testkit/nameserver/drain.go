@@ -2,6 +2,7 @@ package nameserver
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -30,7 +31,7 @@ func ReadService(source registry.Source, service string) Read {
 
 func (read Read) expect(ctx context.Context, want string) error {
 	if got, err := read(ctx); got != want {
-		return fmt.Errorf("got %q, want %s; the error is %w", got, want, err)
+		return errors.Join(fmt.Errorf("got %q, want %s", got, want), err)
 	}
 	return nil
 }
