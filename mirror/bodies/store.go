@@ -68,10 +68,10 @@ type Store struct {
 	began   time.Time
 	loops   lowprio.Loops
 
-	segments   *segment.Log
-	hasItems   atomic.Bool // the index has the items of earlier processes
-	refused    atomic.Bool // the file system gets no segments
-	reclaiming sync.Mutex  // lets one call load, reclaim or move items at a time; taken before all others
+	segments *segment.Log
+	hasItems atomic.Bool // the index has the items of earlier processes
+	refused  atomic.Bool // the file system gets no segments
+	moving   sync.Mutex  // lets one call load or move items at a time; taken before all others
 
 	listing  sync.Mutex // lets one call read the table of the segments, and protects hasTable
 	hasTable bool

@@ -105,6 +105,7 @@ func (s *Store) Trim() bool {
 	s.review(reviewFiles)
 	s.freeInodes(0)
 	s.reclaim()
+	defer s.moveSegment() // afterwards, so that it copies nothing that is to be evicted
 	return s.trimTo(s.Keep())
 }
 

@@ -18,7 +18,7 @@ const (
 	// MostInSegment is the length up to which a document is an item. For a longer one, a file costs little beside its bytes.
 	MostInSegment = 256 << 10
 
-	// A segment gets one part in segmentPart of the room, because one that is stuck is on the disk twice for a moment.
+	// A segment gets one part in segmentPart of the room, because one that leaves is on the disk twice for a moment.
 	segmentPart, leastSegment, mostSegment = 32, 2 * MostInSegment, 16 << 20
 )
 
@@ -110,23 +110,29 @@ func (h *itemHold) Release() {
 	}
 }
 
-// reclaim erases the items that were dropped. The other items of a stuck segment become files, so that it can be deleted.
+// reclaim erases the items that were dropped.
 func (s *Store) reclaim() {
-	s.reclaiming.Lock()
-	defer s.reclaiming.Unlock()
-	isStuck, err := s.segments.Reclaim()
-	if isStuck != nil {
-		for _, id := range s.idsOf(isStuck) {
-			if !s.moveToFile(id, isStuck) {
-				break
-			}
-		}
-		_, again := s.segments.Reclaim()
-		err = errors.Join(err, again)
-	}
-	if err != nil {
+	if err := s.segments.Reclaim(); err != nil {
 		s.Logger.Warn("a segment cannot be deleted", "err", err)
 	}
+}
+
+// moveSegment turns the items of one segment into files, if the file system gets no segments. It evicts nothing. The
+// copies take the slack that [Options.Room] leaves on the disk, until the segment is deleted.
+func (s *Store) moveSegment() {
+	if !s.hasItems.Load() {
+		return
+	}
+	isLeaving := s.segments.Leaving()
+	if isLeaving == nil {
+		return
+	}
+	for _, id := range s.idsOf(isLeaving) {
+		if !s.moveToFile(id) {
+			break
+		}
+	}
+	s.reclaim()
 }
 
 func (s *Store) idsOf(wanted func(segment.Item) bool) (ids []string) {
@@ -143,13 +149,14 @@ func (s *Store) idsOf(wanted func(segment.Item) bool) (ids []string) {
 	return ids
 }
 
-// moveToFile turns an item into a file, which keeps its place in the order of eviction. On a full disk, the item is
-// evicted. Its readers go on with the segment. An item that somebody holds or is about to read is left to the next call.
-// The result is false if the disk fails.
-func (s *Store) moveToFile(id string, isStuck func(segment.Item) bool) bool {
+// moveToFile turns an item into a file, which keeps its place in the order of eviction. Its readers go on with the segment.
+// An item that somebody holds or is about to read is left to the next call. The result is false if the disk fails or is full.
+func (s *Store) moveToFile(id string) bool {
+	s.moving.Lock()
+	defer s.moving.Unlock()
 	b, err := s.find(id) // while it is open, its id gets no other file
 	defer b.unuse()
-	if err != nil || !isStuck(b.item) {
+	if err != nil || b.item.IsZero() {
 		return err == nil || err == ErrMissing
 	}
 	r, err := b.open(false)
@@ -161,27 +168,24 @@ func (s *Store) moveToFile(id string, isStuck func(segment.Item) bool) bool {
 		return true
 	}
 	err = s.copyOut(b)
-	isFull := errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 	s.mu.Lock()
-	leaves := (err == nil || isFull) && b.slot != 0 && b.users.Load() == 1
+	leaves := err == nil && b.slot != 0 && b.users.Load() == 1
 	if leaves {
 		item, size := s.files.slots[b.slot], s.space(b.item.Size())
-		if s.takeOutLocked(b.slot); isFull {
-			s.evicted.Add(1)
-		} else {
-			s.files.addLike(item, size)
-			s.written.Add(size)
-			delete(s.byID, id)
-		}
+		s.takeOutLocked(b.slot)
+		s.reserved -= b.charged // the item counts no more, like all garbage of its segment
+		b.charged = 0
+		s.files.addLike(item, size)
+		s.written.Add(size)
+		delete(s.byID, id)
 	}
 	s.mu.Unlock()
-	if !leaves || isFull {
-		s.unlink(id)
-	}
 	if leaves {
 		s.delete(b)
+	} else {
+		s.unlink(id)
 	}
-	return err == nil || isFull
+	return err == nil
 }
 
 // copyOut writes the file of an item. It syncs that, because a power cut must cost only the bodies of its last seconds.

@@ -61,13 +61,49 @@ func TestErasingAnItemChangesNoPageThatASocketHolds(t *testing.T) {
 		}
 		stays := func(n int) bool { return n != 30 && n != 34 }
 		sweepBut(s, pages, stays)
-		wantOnly(t, s, pages, stays)
+		for n, p := range pages {
+			if p.isIn(t, s) != stays(n) {
+				t.Errorf("%+v: the store has page %d: %t", c, n, !stays(n))
+			}
+		}
 		for n, client := range clients {
 			if got := must(io.ReadAll(client)); !bytes.Equal(got, pages[n].document) {
 				t.Errorf("%+v: the client of page %d has got %d bytes, of which %d are zeros", c, n, len(got), bytes.Count(got, []byte{0}))
 			}
 		}
 	}
+}
+
+func TestAnItemThatASocketHoldsWaitsAndCostsNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const count = 60 // they fill three segments, and the room
+		const room = count*pageSpace + segment.Block
+		s := open(t, bodies.Options{Dir: t.TempDir(), Block: 4096, Room: func() int64 { return room }})
+		pages := putPages(t, s, count)
+		var clients []net.Conn
+		for n := 5; n < count; n += 10 {
+			clients = append(clients, sendUnread(t, s, pages[n]), sendUnread(t, s, pages[n+1]))
+		}
+		stays := func(n int) bool { return n%10 < 3 || n%10 > 5 }
+		sweepBut(s, pages, stays)
+		s.Trim()
+		const live, held = count * 7 / 10, count / 10
+		if got := s.Stats(); got != (bodies.Stats{Files: live, Bytes: (live+held)*pageSpace + segment.Block}) {
+			t.Errorf("while sockets hold %d of the erased pages: %+v", held, got)
+		}
+		if copies := must(filepath.Glob(s.Dir + "/[0-9a-f]*")); len(copies) > 0 {
+			t.Errorf("%d pages were copied", len(copies))
+		}
+
+		for _, client := range clients {
+			must(io.ReadAll(client))
+		}
+		for try := 0; try < 1000 && s.Stats().Bytes > live*pageSpace+segment.Block; try++ { // the kernel frees packets late
+			time.Sleep(5 * time.Second)
+			s.Trim()
+		}
+		wantOnly(t, s, pages, stays)
+	})
 }
 
 // blocksOf returns the space that the files below a directory take.
@@ -138,15 +174,26 @@ func TestWithoutHolesItemsBecomeFilesAndKeepTheirOrder(t *testing.T) {
 	})
 }
 
-func TestAFullDiskWithoutHolesStillErases(t *testing.T) {
-	first := open(t, bodies.Options{Dir: t.TempDir()})
-	pages := putPages(t, first, 4)
-	o := bodies.Options{Dir: onTmpfs(t), Inodes: func() int64 { return 0 }}
+func TestSegmentsLeaveOneAtATimeAndEvictNothing(t *testing.T) {
+	const count = 60
+	full, inodes := int64(2*count*pageSpace), int64(0)
+	room := func() int64 { return full }
+	first := open(t, bodies.Options{Dir: t.TempDir(), Room: room})
+	pages := putPages(t, first, count)
+	o := bodies.Options{Dir: onTmpfs(t), Block: 4096, Room: room, Inodes: func() int64 { return inodes }}
 	writeContents(o.Dir, contentsOf(first.Dir))
 	s := open(t, o)
 	s.Load(t.Context())
-	sweepBut(s, pages, oddPages)
-	if len(contentsOf(o.Dir)) > 0 || s.Stats() != (bodies.Stats{Evicted: 2}) {
-		t.Errorf("%+v", s.Stats())
+	full = s.Stats().Bytes
+	segments := len(segmentsIn(o.Dir))
+	if s.Trim(); len(segmentsIn(o.Dir)) != segments || s.Stats().Files != count {
+		t.Fatalf("on a full disk: segments %v; %+v", segmentsIn(o.Dir), s.Stats())
 	}
+	inodes = count
+	for left := segments - 1; left >= 0; left-- {
+		if s.Trim(); len(segmentsIn(o.Dir)) != left || s.Stats().Files != count {
+			t.Fatalf("segments %v, want %d; %+v", segmentsIn(o.Dir), left, s.Stats())
+		}
+	}
+	wantOnly(t, s, pages, everyPage)
 }

@@ -51,8 +51,8 @@ func (s *Store) loadItems() error {
 	if s.hasItems.Load() {
 		return nil
 	}
-	s.reclaiming.Lock()
-	defer s.reclaiming.Unlock()
+	s.moving.Lock()
+	defer s.moving.Unlock()
 	if s.hasItems.Load() {
 		return nil
 	}

@@ -52,8 +52,8 @@ func (s *Store) Load(ctx context.Context) {
 
 // indexFiles adds files to the index. It deletes those whose bodies are items, which a rollback or a crash in [Store.moveToFile] leaves.
 func (s *Store) indexFiles(files []listed) {
-	s.reclaiming.Lock()
-	defer s.reclaiming.Unlock()
+	s.moving.Lock()
+	defer s.moving.Unlock()
 	var doubles []string
 	s.mu.Lock()
 	for _, f := range files {

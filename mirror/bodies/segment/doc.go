@@ -32,8 +32,8 @@
 // A socket holds the pages of an item for as long as its peer does not read, also after sendfile has returned and after the process
 // has ended. A hole takes whole folios out of the page cache, and leaves their bytes alone. But it zeroes its part of a
 // folio that lies across its edge. So if an item may have been sent, a hole is only made once the kernel shows that
-// there is no such folio. If that or the hole fails, the segment is stuck: the caller moves its other items away, and
-// then it is deleted.
+// there is no such folio. Until then the item waits, and its space counts as taken.
 //
-// A file system without holes, or one that never gives up its pages, such as tmpfs, gets no new segments. Nor does any other system than Linux.
+// Only ext4 and XFS on Linux get new segments, and only if a hole of one [Block] frees that. Any other file system may still have
+// segments of an earlier process. They leave one at a time: the caller moves the items away, see [Log.Leaving].
 package segment

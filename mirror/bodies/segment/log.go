@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -46,6 +45,7 @@ type Log struct {
 	segments map[uint32]*segment
 	due      map[uint32]*segment // those that have garbage, or no items
 	active   *segment            // nil: the next item begins a new one
+	leaving  *segment            // see [Log.Leaving]; nil: none
 	garbage  int64
 	occupied int // how many segments have items
 	closed   bool
@@ -56,7 +56,7 @@ type segment struct {
 	file    *os.File // of the active one
 	items   int
 	garbage []extent
-	stuck   bool
+	wasted  int64 // the bytes of that
 }
 
 // An extent is a part of a segment that no item needs.
@@ -64,6 +64,7 @@ type extent struct {
 	from, to int64
 	item     Item // zero: it has no entry
 	sent     bool
+	retryAt  time.Time // zero: no hole has been tried yet
 }
 
 // New returns a log, which [Log.Load] makes ready. size returns how large a new segment may grow, or 0 if there may be none.
@@ -279,27 +280,23 @@ func (l *Log) create() (s *segment, err error) {
 	return s, err
 }
 
-// probe finds out once whether the file system can reclaim an item that was sent. After a crash, its file is a segment without items.
+// probe finds out once whether a hole frees the room of an item that was sent. The error is [errors.ErrUnsupported] if it
+// does not. After a crash, the probe's file is a segment without items.
 func (l *Log) probe() error {
 	if l.probed {
-		return nil
+		return l.refusal
 	}
 	s, err := l.create()
 	if err != nil {
 		return err
 	}
-	if err = writeAt(s.file, 0, make([]byte, 2*Block), nil); err == nil {
-		if err = punch(s.file, extent{from: Block, to: 2 * Block, sent: true}); err != nil {
-			err = fmt.Errorf("%w: %v", errors.ErrUnsupported, err)
-		}
-	}
+	err = tryHole(s.file)
 	_, _ = s.file.Close(), os.Remove(s.file.Name()) // the next start deletes what is left
 	if errors.Is(err, errors.ErrUnsupported) {
 		l.refusal = err
-		_ = os.Remove(l.dir) // it stays if it has segments from another file system
-		return l.refusal
+		_ = os.Remove(l.dir) // it stays if it has segments of an earlier process
 	}
-	l.probed = err == nil
+	l.probed = err == nil || l.refusal != nil
 	return err
 }
 
@@ -361,100 +358,13 @@ func (l *Log) Drop(item Item, sent bool) {
 	if s.items--; s.items == 0 {
 		l.occupied--
 	}
-	l.addGarbageLocked(s, extent{item.Offset(), item.end(), item, sent})
+	l.addGarbageLocked(s, extent{from: item.Offset(), to: item.end(), item: item, sent: sent})
 }
 
 func (l *Log) addGarbageLocked(s *segment, x extent) {
 	s.garbage, l.due[s.number] = append(s.garbage, x), s
+	s.wasted += x.to - x.from
 	l.garbage += x.to - x.from
-}
-
-// Reclaim erases the dropped items, and frees their space. If segments are stuck, it returns a function that
-// tells their items, which the caller must move away and drop. Otherwise that is nil.
-func (l *Log) Reclaim() (isStuck func(Item) bool, err error) {
-	l.writing.Lock()
-	defer l.writing.Unlock()
-	l.mu.Lock()
-	due, closed := slices.Collect(maps.Values(l.due)), l.closed
-	l.mu.Unlock()
-	if closed {
-		return nil, nil
-	}
-	var stuck []uint32
-	for _, s := range due {
-		if err = cmp.Or(l.reclaim(s), err); s.stuck {
-			stuck = append(stuck, s.number)
-		}
-	}
-	l.shrinkTable()
-	if len(stuck) > 0 {
-		isStuck = func(item Item) bool { return !item.IsZero() && slices.Contains(stuck, item.segment) }
-	}
-	return isStuck, err
-}
-
-// reclaim deletes a segment or punches its garbage. A segment that is stuck stays due, and keeps its garbage.
-func (l *Log) reclaim(s *segment) (err error) {
-	l.mu.Lock()
-	garbage, empty := slices.Clone(s.garbage), s.items == 0
-	l.mu.Unlock()
-	if s.stuck && !empty {
-		return nil
-	}
-	l.busy.Store(s)
-	defer l.busy.Store(nil)
-	for _, x := range garbage {
-		if !x.item.IsZero() {
-			_ = l.writeEntry(x.item, make([]byte, entrySize)) // an entry without its bytes is harmless
-		}
-	}
-	if empty {
-		err = os.Remove(l.path(s.number))
-	} else {
-		err = punchRuns(l.path(s.number), garbage)
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		err = nil
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if s.stuck = err != nil && !empty; l.active == s && (empty || s.stuck) {
-		l.endSegmentLocked()
-	}
-	if s.stuck {
-		return nil
-	}
-	for _, x := range garbage {
-		if l.garbage -= x.to - x.from; !x.item.IsZero() {
-			l.taken[x.item.entry], l.lowest = 0, min(l.lowest, int(x.item.entry))
-		}
-	}
-	if s.garbage = s.garbage[len(garbage):]; len(s.garbage) == 0 && (empty || s.items > 0) {
-		s.garbage = nil
-		delete(l.due, s.number)
-		if empty {
-			delete(l.segments, s.number)
-		}
-	}
-	return err
-}
-
-// punchRuns makes one hole for each run of extents.
-func punchRuns(path string, garbage []extent) error {
-	file, err := os.OpenFile(path, os.O_RDWR, 0)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	slices.SortFunc(garbage, func(a, b extent) int { return cmp.Compare(a.from, b.from) })
-	for len(garbage) > 0 && err == nil {
-		run := garbage[0]
-		for garbage = garbage[1:]; len(garbage) > 0 && garbage[0].from == run.to; garbage = garbage[1:] {
-			run.to, run.sent = garbage[0].to, run.sent || garbage[0].sent
-		}
-		err = punch(file, run)
-	}
-	return err
 }
 
 // shrinkTable cuts off the free entries at the end of the table. With the last segment, the directory goes.
@@ -475,11 +385,16 @@ func (l *Log) shrinkTable() {
 	}
 }
 
-// Overhead returns the space that the table takes, and that of the items which are dropped but not reclaimed.
+// Overhead returns the space that the table takes, and that of the items which are dropped but not reclaimed. It leaves out
+// those of the segment that is leaving, so that no item is evicted for the copies of others.
 func (l *Log) Overhead() (table, garbage int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return Space(int64(len(l.taken)) * entrySize), l.garbage
+	garbage = l.garbage
+	if l.leaving != nil {
+		garbage -= l.leaving.wasted
+	}
+	return Space(int64(len(l.taken)) * entrySize), garbage
 }
 
 // Segments returns how many segments have items.

@@ -11,4 +11,6 @@ func writeAt(*os.File, int64, []byte, []byte) error { return errors.ErrUnsupport
 
 func hasData(*os.File, int64, int64) bool { return true }
 
-func punch(*os.File, extent) error { return errors.ErrUnsupported }
+func tryHole(*os.File) error { return errors.ErrUnsupported }
+
+func punch(*os.File, []extent) ([]extent, error) { return nil, errors.ErrUnsupported }
