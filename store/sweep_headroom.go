@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"runtime"
+	"math/rand/v2"
 	"sync"
 	"syscall"
 	"time"
@@ -346,18 +346,21 @@ func (h *headroom) makeBallast() {
 // fill makes an empty file take up size bytes on the disk. Writing them may take
 // longer than Close waits, so it gives up when the store is closed.
 func (h *headroom) fill(f vfs.File, size uint64) error {
-	// On other systems, Pebble reports success and reserves nothing.
-	if runtime.GOOS == "linux" && f.Fd() != vfs.InvalidFd && f.Preallocate(0, int64(size)) == nil {
-		return f.Sync()
+	// ZFS, and Pebble on other systems than Linux, report success and reserve nothing.
+	if f.Fd() != vfs.InvalidFd && f.Preallocate(0, int64(size)) == nil {
+		if info, err := f.Stat(); err == nil && spaceOf(info) >= int64(size) {
+			return f.Sync()
+		}
 	}
-	zeros := make([]byte, 1<<20)
+	noise, piece := rand.NewChaCha8([32]byte{}), make([]byte, 1<<20) // a file system that compresses would store no zeros
 	for size > 0 {
 		select {
 		case <-h.closing:
 			return errClosed
 		default:
 		}
-		n, err := f.Write(zeros[:min(size, uint64(len(zeros)))])
+		_, _ = noise.Read(piece) // it never fails
+		n, err := f.Write(piece[:min(size, uint64(len(piece)))])
 		if err != nil {
 			return err
 		}
