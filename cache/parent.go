@@ -425,7 +425,7 @@ func (p *parent) openDocument(key registry.Key, id string, offset int64) io.Read
 	if rec.Key != key || offset < 0 || offset > int64(len(rec.Document)) {
 		return nil
 	}
-	body, _ := p.mirrors.bodies.OpenDocument(rec.Document, offset) // without memory it is missing, and the leaf's request passes
+	body, _ := p.mirrors.bodies.OpenDocument(key, rec.Document, offset) // without memory it is missing, and the leaf's request passes
 	return body
 }
 

@@ -38,6 +38,8 @@ type Incoming struct {
 
 	// Check, unless it is nil, judges a whole body. Readers get any error but ErrUnproven.
 	Check func(body *io.SectionReader) error
+
+	temporary bool // its file only stands in for memory, so it evicts none
 }
 
 // A Download is a hold on a body. While there is one, the download goes on, the file is not swept, and

@@ -82,6 +82,8 @@ type Store struct {
 	failing                   atomic.Bool // the last file could not be written
 	crowded                   atomic.Bool // see [Store.WasCrowded]
 
+	parked sync.Map // the *Download of each id, see [Store.Park]
+
 	seed  maphash.Seed
 	ended [1 << 10]atomic.Uint64 // hashes of keys, see [Store.noteEnd]; a new one may displace another
 
@@ -154,7 +156,7 @@ func (s *Store) space(size int64) int64 { return size + (s.Block-size%s.Block)%s
 
 // Open returns a reader of a body that is whole or arriving. The caller must close it.
 func (s *Store) Open(key registry.Key, id string) (r *Reader, err error) {
-	b, err := s.find(id)
+	b, err := s.find(s.fileOf(id))
 	defer b.unuse()
 	if err == nil && b.key != key {
 		err = ErrMissing
@@ -290,6 +292,23 @@ func (s *Store) reserve(b *body, size int64) bool {
 	}
 	s.mu.Unlock()
 	return fits && s.trimTo(room)
+}
+
+// reserveFree is reserve for a file that must evict none.
+func (s *Store) reserveFree(b *body, size int64) bool {
+	room := s.Room()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.reserveFreeLocked(b, s.space(size), room)
+}
+
+func (s *Store) reserveFreeLocked(b *body, space, room int64) bool {
+	more := space - b.charged
+	isFree := s.files.bytes+max(s.reserved, s.promised)+s.overhead()+more <= room
+	if isFree {
+		s.reserved, b.charged = s.reserved+more, space
+	}
+	return isFree
 }
 
 // keep counts the file of a download as whole.

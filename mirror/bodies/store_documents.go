@@ -113,11 +113,8 @@ type Hold interface{ Release() }
 // Put returns a hold on a sound file or item with a document, or nil if there can be none. It waits for the disk without limit.
 func (s *Store) Put(key registry.Key, id string, document []byte) Hold {
 	length := int64(len(document))
-	if old, err := s.Hold(key, id); err == nil {
-		if s.Has(key, id) && s.holds(key, id, document) {
-			return old
-		}
-		old.Release()
+	if old := s.holdSound(key, id, document); old != nil {
+		return old
 	}
 	if s.isForSegment(length) {
 		if hold := s.putItem(key, id, document); !s.refused.Load() {
@@ -144,6 +141,19 @@ func (s *Store) Put(key registry.Key, id string, document []byte) Hold {
 	}
 	w.conclude(nil)
 	return &Download{body: w.body}
+}
+
+// holdSound returns a hold on a whole file that has a document, or nil.
+func (s *Store) holdSound(key registry.Key, id string, document []byte) *Download {
+	hold, err := s.Hold(key, id)
+	if err != nil {
+		return nil
+	}
+	if !s.Has(key, id) || !s.holds(key, id, document) {
+		hold.Release()
+		return nil
+	}
+	return hold
 }
 
 // holds reports whether a file is sound, and has a document.

@@ -58,16 +58,13 @@ func (s *Store) reserveUnannounced(b *body, size int64, outlook Outlook) bool {
 	s.mu.Lock()
 	b.yields = mayBeEndless
 	s.unannounced[b] = struct{}{}
-	more, evicting := space-b.charged, int64(0)
+	var evicting int64
 	for other := range s.unannounced {
 		if !other.yields && other != b {
 			evicting += other.charged
 		}
 	}
-	isFree := s.files.bytes+max(s.reserved, s.promised)+s.overhead()+more <= room
-	if isFree {
-		s.reserved, b.charged = s.reserved+more, space
-	}
+	isFree := s.reserveFreeLocked(b, space, room)
 	s.mu.Unlock()
 	mayEvict := !mayBeEndless && evicting+size-blockSize <= most
 	return isFree || mayEvict && s.reserve(b, size)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/registry"
@@ -77,7 +78,7 @@ func TestADownloadWithoutADiskWaitsForAFastReader(t *testing.T) {
 func TestADocumentCountsOnceAndSpillsBeyondTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, a, b := open(t, bodies.Options{Dir: t.TempDir(), Memory: medium}), noise(medium), noise(medium)
-		readers := []io.ReadCloser{must(s.OpenDocument(a, 0)), must(s.OpenDocument(a, 0)), must(s.OpenDocument(b, 7))}
+		readers := []io.ReadCloser{must(s.OpenDocument(key, a, 0)), must(s.OpenDocument(key, a, 0)), must(s.OpenDocument(key, b, 7))}
 		if files := s.Stats().Files; files != 1 {
 			t.Errorf("%d files, want 1", files)
 		}
@@ -88,8 +89,52 @@ func TestADocumentCountsOnceAndSpillsBeyondTheBudget(t *testing.T) {
 			}
 			readers[i].Close()
 		}
-		if must(s.OpenDocument(b, 0)).Close(); s.Stats() != (bodies.Stats{}) {
+		if must(s.OpenDocument(key, b, 0)).Close(); s.Stats() != (bodies.Stats{}) {
 			t.Errorf("afterwards: %+v", s.Stats())
 		}
 	})
+}
+
+// withRoomFor returns a store without memory, that has two documents and room for so many files.
+func withRoomFor(t *testing.T, files int64) (s *bodies.Store, stored []page) {
+	const size = 2 * bodies.MostInSegment
+	s = open(t, bodies.Options{Dir: t.TempDir(), Memory: 1, Room: func() int64 { return files * (size + 100) }})
+	return s, []page{newPage(0, size).put(t, s), newPage(1, size).put(t, s)}
+}
+
+func TestADocumentThatTheDiskHasIsSentFromThere(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, stored := withRoomFor(t, 2)
+		before, p := s.Stats(), stored[0]
+		parkedID := bodies.DocumentID(p.key, p.document)
+		if !s.Park(p.key, parkedID, p.document, time.Minute) {
+			t.Fatal("the document is not parked")
+		}
+		for _, r := range []io.ReadCloser{must(s.OpenDocument(p.key, p.document, 0)), must(s.Open(p.key, parkedID))} {
+			if got := must(io.ReadAll(r)); !bytes.Equal(got, p.document) || s.Stats() != before {
+				t.Errorf("%d bytes; %+v, and before %+v", len(got), s.Stats(), before)
+			}
+			r.Close()
+		}
+		time.Sleep(time.Minute + time.Second)
+		if _, err := s.Open(p.key, parkedID); err == nil {
+			t.Error("the document stays parked")
+		}
+	})
+}
+
+func TestATemporaryFileTakesOnlyFreeRoomAndGoesFirst(t *testing.T) {
+	s, stored := withRoomFor(t, 3)
+	s.Needed = func(key registry.Key, _ string) bool { return key != registry.Key{} }
+	document := noise(len(stored[0].document))
+	first := must(s.OpenDocument(key, document, 0))
+	if _, err := s.OpenDocument(key, document, 0); !errors.Is(err, bodies.ErrNoMemory) {
+		t.Errorf("without free room: %v", err)
+	}
+	if s.Park(key, bodies.NewID(), document, time.Minute) {
+		t.Error("a document is parked without free room")
+	}
+	first.Close()
+	stored = append(stored, newPage(2, len(document)).put(t, s))
+	wantOnly(t, s, stored, everyPage)
 }

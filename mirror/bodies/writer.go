@@ -143,6 +143,10 @@ func (w *writer) makeRoom(size int64) bool {
 	if size <= w.reserved && w.file != nil {
 		return true
 	}
+	if w.in.temporary {
+		w.reserved = w.in.Length
+		return w.store.Inodes() > 0 && w.store.reserveFree(w.body, fileSize(w.key, w.reserved))
+	}
 	first, length := w.reserved == 0, w.in.Length
 	w.reserved = blocksOf(size) * blockSize
 	var fits bool

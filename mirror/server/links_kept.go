@@ -85,7 +85,7 @@ func (l *relinking) relinked(s *Server, body io.Reader, length int64) (_ io.Read
 	}
 	r := kept.get(l.base, func() ([]byte, bool) { return s.readRewritten(replace(), length, store.Cached/rewrittenPart) })
 	if r.body != nil {
-		switch file, err := store.Pin(r.body, r.spillID); {
+		switch file, err := store.Pin(r.body, r.spillID, nil); {
 		case file != nil:
 			return file, int64(len(r.body)), func() { file.Close() }, true
 		case err == nil:

@@ -24,13 +24,21 @@ type hotFile struct {
 	id   atomic.Pointer[string]
 }
 
+// idOf hashes the record's document, unless that has been done.
+func (f *hotFile) idOf(rec *registry.Record) string {
+	if f.id.Load() == nil {
+		f.id.Store(new(bodies.FileID(rec.Key, rec.Document)))
+	}
+	return *f.id.Load()
+}
+
 // open returns nil unless the file is ready and sound.
 func (f *hotFile) open(store *bodies.Store, rec *registry.Record, p part) *bodies.Reader {
 	switch hits := f.hits.Add(1); {
 	case hits < leastHits || store.Dir == "":
 		return nil
-	case hits == leastHits && f.id.Load() == nil:
-		f.id.Store(new(bodies.FileID(rec.Key, rec.Document)))
+	case hits == leastHits:
+		f.idOf(rec)
 	}
 	id := f.id.Load()
 	if id == nil {

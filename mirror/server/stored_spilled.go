@@ -64,7 +64,11 @@ func noMemory() *refusal {
 // pin returns nil if the record's document may be sent from memory. The caller must then unpin it.
 func (c *conn) pin(h *head, a *registry.Answer) error {
 	length := int64(len(a.Record.Document))
-	file, err := c.setup.bodies.Pin(a.Record.Document, h.spillID)
+	var stored bodies.Stored
+	if h.file != nil {
+		stored = func() (registry.Key, string) { return a.Record.Key, h.file.idOf(a.Record) }
+	}
+	file, err := c.setup.bodies.Pin(a.Record.Document, h.spillID, stored)
 	switch {
 	case err != nil:
 		return noMemoryError(length)
