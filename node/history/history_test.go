@@ -89,8 +89,12 @@ func (m *member) Notes(string) map[string]string {
 func (m *member) SetNotes(notes map[string]string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	maps.Copy(m.notes, notes)
-	maps.DeleteFunc(m.notes, func(_, text string) bool { return text == "" })
+	for name, text := range notes {
+		m.notes[name] = text
+		if text == "" {
+			delete(m.notes, name)
+		}
+	}
 	return nil
 }
 

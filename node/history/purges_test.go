@@ -31,7 +31,7 @@ func TestAPurgeThatCoversNothingLeavesNoTrace(t *testing.T) {
 			m.compared.Store(0)
 			m.Purge(everydayPurges(100_000))
 			if notes, compared := len(m.Notes("")), m.compared.Load(); notes > 0 || compared > 0 || m.bytes() != size {
-				t.Errorf("they have left %d notes and %d bytes, after %d comparisons", notes, m.bytes()-size, compared)
+				t.Fatalf("they have left %d notes and %d bytes, after %d comparisons", notes, m.bytes()-size, compared)
 			}
 			for range 100 {
 				m.Purge(canary)
