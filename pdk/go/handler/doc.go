@@ -8,10 +8,13 @@
 //
 //	func main() {}
 //
-// It fetches through the cache with [Client] or [Transport], which is also
+// It fetches through the cache with [Client], [Transport] or
 // http.DefaultTransport. A URL is a path of the handler's own mirror, or has the
 // name of another mirror as its host. All goroutines stand still during a fetch,
 // and none may outlast its request.
+//
+// A clone of http.DefaultTransport fetches too, while it keeps its dialers. It needs
+// a URL with a host, ignores [Inherited] and [WithCaching], and reads both bodies whole.
 //
 // A handler that only decides who may ask calls [Admit]: see [Guard].
 //

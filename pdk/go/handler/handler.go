@@ -58,7 +58,6 @@ func Handle(start func() error, h http.Handler) {
 
 func register(start func() error, handle func(*call, *writer)) {
 	starts, handles = start, handle
-	http.DefaultTransport = Transport{}
 }
 
 // Cacheable lets the node keep the present response until something that the

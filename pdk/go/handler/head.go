@@ -11,7 +11,9 @@ import (
 
 // Inherited is the key in a request's Header that stands for the client's headers which
 // the handler was not shown. It has no values. Delete it to send none of those headers.
-const Inherited = ":inherited"
+//
+// An [http.Transport] takes only valid names. This one is not canonical, so no client's header has its key.
+const Inherited = "edgecache-inherited"
 
 func headersOf(handle int64) http.Header {
 	lines, _ := read(func(buffer []byte) int { return hostHeaders(handle, buffer) })
