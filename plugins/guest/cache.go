@@ -26,8 +26,19 @@ import (
 // of pages. Afterwards, wazero's compilation cache in cacheDir must have the machine code, under
 // the key of the module that [fuel.Hollow] makes of the rewritten one. If cacheDir is "", it keeps
 // nothing. It is best to do all that in another process, because it can take any time and any
-// amount of memory.
+// amount of memory. If it cannot write to cacheDir, its error matches [ErrDisk].
 type Compiler func(module []byte, cacheDir string, pages uint32) error
+
+// ErrDisk says that compiled code cannot be stored, as on a full disk. That is no fault of the module.
+var ErrDisk = errors.New("the disk does not take compiled code")
+
+// blameDisk makes an error of the file system match [ErrDisk], and returns any other as it is.
+func blameDisk(err error) error {
+	if errors.As(err, new(*fs.PathError)) || errors.As(err, new(*os.LinkError)) {
+		return fmt.Errorf("%w: %w", ErrDisk, err)
+	}
+	return err
+}
 
 // A Cache keeps the results of compilation on disk, so that a restart takes
 // milliseconds. It keeps the machine code, and the rewritten module without the
@@ -92,7 +103,7 @@ func (c *Cache) open() error {
 // makeOurs checks that nobody else can write there.
 func makeOurs(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
+		return blameDisk(err)
 	}
 	info, err := os.Stat(dir)
 	if err != nil {
@@ -168,6 +179,8 @@ func (c *Cache) take(m *Module, binary []byte, reread func() ([]byte, error)) er
 	defer c.mu.Unlock()
 	err := c.open()
 	switch {
+	case errors.Is(err, ErrDisk):
+		return c.doWithoutDisk(m, binary, err)
 	case err != nil && c.dir != "":
 		return err
 	case err != nil || Interprets(): // A container with a read-only root has no temporary folder.
@@ -187,6 +200,13 @@ func (c *Cache) take(m *Module, binary []byte, reread func() ([]byte, error)) er
 		c.logger.Warn("plugins: what was compiled is damaged, it is compiled again", "module", m.Path, "err", err)
 	}
 	return c.fill(m, binary, entry)
+}
+
+// doWithoutDisk takes a module whose machine code the disk has refused.
+func (c *Cache) doWithoutDisk(m *Module, binary []byte, why error) error {
+	c.logger.Warn("plugins: a module is compiled in memory, and again at the next start", "module", m.Path, "err", why)
+	m.code = ""
+	return c.rehearse(m, binary)
 }
 
 // rehearse takes a module for which no machine code can be handed over, so that this process has
@@ -240,8 +260,21 @@ func (c *Cache) renew(m *Module, entry string, reread func() ([]byte, error)) er
 	return c.fill(m, binary, entry)
 }
 
-// fill compiles a module in a new directory, and then renames that to entry.
+// fill compiles a module into an entry, or else for this process alone.
 func (c *Cache) fill(m *Module, binary []byte, entry string) error {
+	if slices.Contains(c.rehearsed, m.entry()) { // or each reload on a full disk would compile it again
+		m.code = ""
+		return m.rewrite(binary)
+	}
+	err := blameDisk(c.writeEntry(m, binary, entry))
+	if errors.Is(err, ErrDisk) {
+		return c.doWithoutDisk(m, binary, err)
+	}
+	return err
+}
+
+// writeEntry compiles a module in a new directory, and then renames that to entry.
+func (c *Cache) writeEntry(m *Module, binary []byte, entry string) error {
 	work, err := os.MkdirTemp(c.dir, "new-")
 	if err != nil {
 		return err
@@ -293,8 +326,10 @@ func (c *Cache) compileAndLook(m *Module, binary []byte, code string) error {
 	}
 	if !c.keeps {
 		again = "without node.data_dir, each start does so"
-	} else if code == "" {
+	} else if Interprets() {
 		again = "for the interpreter, each start does so"
+	} else if code == "" {
+		again = "the result stays in memory"
 	}
 	c.logger.Info("plugins: compiling "+what+", which can take some seconds; "+again, "module", m.Path)
 	began := time.Now()

@@ -305,3 +305,28 @@ func TestAnEntryIsOfOneCompilerAndProcessor(t *testing.T) {
 		t.Errorf("its name is %s, wazero's version and %s expected in it", name, runtime.GOARCH)
 	}
 }
+
+func TestAModuleRunsAlthoughTheDiskTakesNoCode(t *testing.T) {
+	blocked := testkit.Files(t, "file", "") // nothing can be written below it
+	compilations := 0
+	o := plugins.HostOptions{Logger: slog.New(slog.DiscardHandler), Compile: func(module []byte, dir string, pages uint32) error {
+		if compilations++; dir != "" {
+			dir = filepath.Join(blocked, "code")
+		}
+		return guest.Compile(module, dir, pages)
+	}}
+	first, second := zoneFilter(map[string]any{"strict": true}), zoneFilter(nil)
+	second.Name = "second"
+	for dir, want := range map[string]int{filepath.Join(t.TempDir(), "plugins"): 2, filepath.Join(blocked, "plugins"): 1} {
+		o.Dir, compilations = dir, 0
+		h, err := plugins.NewHost([]filter.Options{first, second}, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		zoneWorks(t, h)
+		h.Close()
+		if compilations != want {
+			t.Errorf("%s: %d compilations, want %d", dir, compilations, want)
+		}
+	}
+}

@@ -62,6 +62,11 @@ func Compile(module []byte, cacheDir string, pages uint32) error {
 	if err != nil {
 		return err
 	}
+	return blameDisk(compileAs(cacheDir, binary, hollow, pages))
+}
+
+// compileAs stores the machine code of a module under the key of its hollow form.
+func compileAs(cacheDir string, binary, hollow []byte, pages uint32) error {
 	aside := cacheDir + "-whole"
 	defer os.RemoveAll(aside)
 	if err := compileTo(aside, binary, pages); err != nil {
@@ -112,8 +117,8 @@ func explainInvalid(err error, pages uint32) error {
 // directory.
 func compileTo(dir string, binary []byte, pages uint32) error {
 	cache, err := wazero.NewCompilationCacheWithDir(dir)
-	if err != nil {
-		return err
+	if err != nil { // wazero does not wrap the error of the file system
+		return fmt.Errorf("%w: %w", ErrDisk, err)
 	}
 	defer cache.Close(context.Background())
 	return compileWith(runtimeConfig(false, pages).WithCompilationCache(cache), binary)

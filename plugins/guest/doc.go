@@ -27,6 +27,7 @@
 // # Files
 //
 //	abi.go, interface.go, hostfuncs.go          the ABI; checks of imports and exports; host functions
+//	foreign.go                                  recognises the modules of other hosts
 //	wasi*.go                                    WASI
 //	source.go, load.go, download.go, script.go  finds, loads and downloads modules and JavaScript
 //	manifest*.go, settings.go, options.go       the manifest; a plugin's configuration; the section plugins

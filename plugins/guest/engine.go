@@ -114,6 +114,8 @@ func (e *engine) compile(m *Module, o *ProgramOptions) (err error) {
 	e.runtime = wazero.NewRuntimeWithConfig(ctx, config)
 	if e.compiled, err = e.runtime.CompileModule(ctx, m.binary); err == nil {
 		err = link(ctx, e.runtime, m.Manifest.Kind, o.Calls)
+	} else if errors.Is(blameDisk(err), ErrDisk) { // wazero writes only if it has found no usable code
+		err = errElsewhere
 	}
 	if err == nil && m.code != "" {
 		// If wazero has written to the cache, it found no usable code there. So

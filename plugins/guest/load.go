@@ -32,6 +32,9 @@ func (c *Cache) Load(path, manifest, pin string) (*Module, error) {
 	if err := artifact.CheckHash(f.Module, pin); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	if err := refuseForeign(f.Module); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
 	if f.Manifest, f.manifestFrom, err = manifestText(path, manifest, f.Module); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
@@ -60,6 +63,24 @@ func (c *Cache) LoadBundle(name string, b artifact.Bundle, pin string) (*Module,
 	return c.admit(f)
 }
 
+// KindOf returns the kind that the manifest of a local or built-in plugin names. The arguments are
+// those of [Load]. It neither checks nor compiles the module.
+func KindOf(path, manifest string) (string, error) {
+	module, err := artifact.ReadModule(path)
+	if err != nil {
+		return "", err
+	}
+	text, _, err := manifestText(path, manifest, module)
+	if err != nil {
+		return "", err
+	}
+	said, err := parseManifestOf(module, text)
+	if err != nil {
+		return "", err
+	}
+	return said.Kind, nil
+}
+
 // A found is a plugin whose files were read. Its Manifest is set even if that is in the
 // module.
 type found struct {
@@ -76,7 +97,7 @@ func (c *Cache) vouchedBundle(name string, b artifact.Bundle, pin string, pinned
 	if f.Manifest == nil {
 		f.Manifest, f.manifestFrom = manifestWithin(b.Module), inModule(b.Module)
 	}
-	err := artifact.CheckHash(b.Module, pin)
+	err := cmp.Or(artifact.CheckHash(b.Module, pin), refuseForeign(b.Module))
 	if err == nil && f.Manifest == nil {
 		err = errors.New("no manifest: a module that has it inside expected, as edgecache plugin build makes it, or a manifest of your own")
 	}

@@ -1,6 +1,7 @@
 package compiler
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -14,6 +15,9 @@ import (
 
 // commandName is the first argument of the child.
 const commandName = "plugin-compile"
+
+// exitDisk is the child's exit code for [guest.ErrDisk]. Go's runtime has 2.
+const exitDisk = 3
 
 // ExitIfChild does the work of the child and exits, if this process is one. A program that
 // compiles calls it first in main or TestMain.
@@ -35,6 +39,9 @@ func ExitIfChild() {
 
 func exitWith(err error) {
 	fmt.Println(err)
+	if errors.Is(err, guest.ErrDisk) {
+		os.Exit(exitDisk)
+	}
 	os.Exit(1)
 }
 

@@ -30,6 +30,7 @@ import (
 
 	"github.com/edgecache/edgecache/internal/base/retry"
 	"github.com/edgecache/edgecache/internal/base/sysmem"
+	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
 
@@ -109,6 +110,8 @@ func (l limits) compile(module []byte, cacheDir string, pages uint32) (Cost, err
 		cost.Memory, err = strconv.ParseUint(string(bytes.TrimSpace(out)), 10, 64)
 	case ctx.Err() != nil:
 		err = context.Cause(ctx)
+	case state.ExitCode() == exitDisk:
+		err = fmt.Errorf("%w%s", guest.ErrDisk, strings.TrimPrefix(string(bytes.TrimSpace(out)), guest.ErrDisk.Error()))
 	case outOfMemory.Match(said.Bytes()) || outOfMemory.Match(out):
 		err = tooLarge
 	case state.Exited() && len(out) > 0:

@@ -3,6 +3,7 @@ package compiler
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -18,6 +19,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/edgecache/edgecache/internal/testkit"
+	"github.com/edgecache/edgecache/plugins/guest"
 )
 
 func TestMain(m *testing.M) {
@@ -146,4 +148,14 @@ func TestTheChildIsEndedIfTheNodeNeedsTheMemory(t *testing.T) {
 func TestTheDeathOfTheChildIsOnlyAnError(t *testing.T) {
 	err := whileCompiling(t, func() int { return 1000 }, func(child *os.Process) { _ = child.Kill() })
 	wantError(t, err, "signal: killed; if the kernel's log says that memory ran out")
+}
+
+func TestTheChildTellsAFaultOfTheDiskFromOneOfTheModule(t *testing.T) {
+	blocked := filepath.Join(testkit.Files(t, "file", ""), "code")
+	if err := Compile(branching(1, 1), blocked, 1); !errors.Is(err, guest.ErrDisk) || !strings.Contains(err.Error(), blocked) {
+		t.Errorf("a valid module: %v", err)
+	}
+	if err := Compile(moduleOf([]byte{0, 0x0b}), blocked, 1); err == nil || errors.Is(err, guest.ErrDisk) {
+		t.Errorf("an invalid module: %v", err)
+	}
 }
