@@ -73,7 +73,7 @@ func (c *Cache) lookupIn(ctx context.Context, u *upstream, q *registry.Query, no
 		return a, nil
 	}
 	a.Record = nil
-	return a, f.failure(q.Name, u.Name)
+	return a, f.failure(q.Name, u)
 }
 
 // lookupOne finds out what one registry that is not a merge knows of the name,
@@ -185,7 +185,7 @@ func (c *Cache) resolve(ctx context.Context, order []*upstream, q *registry.Quer
 		if len(outcomes) == len(said) {
 			outcomes = slices.Grow(outcomes, len(order)) // once, as there may be a thousand
 		}
-		outcome := f.outcome(u.Name)
+		outcome := f.outcome(u)
 		outcome.Listed = f.class == classDown && u.listed(q.Name)
 		outcomes = append(outcomes, outcome)
 		if f.class == classDown && (u.FailOnDown || f.withheld) {
@@ -271,7 +271,7 @@ func (c *Cache) Absence(q *registry.Query) (registry.Answer, error) {
 		if !u.answers(q) || q.Registry == "" && !u.joins(q.Kind) {
 			continue
 		}
-		outcomes = append(outcomes, f.outcome(u.Name))
+		outcomes = append(outcomes, f.outcome(u))
 		f.ttl = u.policy.NegativeTTL
 		if index, v := u.provenAbsence(c.now()); index != 0 {
 			f.index, f.age, f.ttl = max(f.index, index), v.Age, v.TTL
@@ -389,22 +389,22 @@ func (f *found) answer(u *upstream) registry.Answer {
 }
 
 // outcome returns what the registry said, for the details of a LookupError.
-func (f *found) outcome(name string) registry.Outcome {
+func (f *found) outcome(u *upstream) registry.Outcome {
 	switch f.class {
 	case classFound:
-		return registry.Outcome{Registry: name, Outcome: "found"}
+		return registry.Outcome{Registry: u.Name, Outcome: "found"}
 	case classAbsent:
-		return registry.Outcome{Registry: name, Outcome: "absent"}
+		return registry.Outcome{Registry: u.Name, Outcome: "absent"}
 	}
-	return registry.Outcome{Registry: name, Outcome: "down", Err: f.err}
+	return registry.Outcome{Registry: u.Name, Outcome: "down", Err: u.forClients(f.err)}
 }
 
 // failure returns the error of a lookup that did not find the name.
-func (f *found) failure(name, registryName string) error {
+func (f *found) failure(name string, u *upstream) error {
 	both := &struct { // a server's first look at each miss ends here
 		err  registry.LookupError
 		said [1]registry.Outcome
-	}{said: [...]registry.Outcome{f.outcome(registryName)}}
+	}{said: [...]registry.Outcome{f.outcome(u)}}
 	both.err = registry.LookupError{Name: strings.Clone(name), Err: f.sentinel(), RetryAfter: f.retryIn, Registries: both.said[:]}
 	return &both.err
 }

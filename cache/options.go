@@ -226,6 +226,7 @@ type Registry struct {
 	Scope       string          // what else must be equal for nodes to share records, such as the machine of a loopback address
 	Login       string          // a digest of who the node is to the registry; after a change, a refusal ends the record of its name
 	Private     bool            // the records depend on data of this machine, so nodes share none
+	Plugin      bool            // the source's errors may quote a plugin's settings or other names, so no client gets their text
 	Services    []string        // patterns of the names that the registry may have; nil: all names
 	Ask         string          // the name to ask the registry for, in which {name} stands for the name of the lookup; "": the same name
 	WarmAll     bool            // warm: at the start, load all names that the registry lists

@@ -23,16 +23,9 @@ func (e *reworded) Error() string { return e.text }
 func (e *reworded) Unwrap() error { return e.cause }
 
 // readableError returns the error of a lookup as a caller may read it: without secrets,
-// and without the words of registries and filters if may limits the caller to some names.
+// and without the words of registries if may limits the caller to some names.
 func readableError(err error, may *registry.Reads) error {
 	l, ok := errors.AsType[*registry.LookupError](err)
-	if ok && errors.Is(l.Err, registry.ErrFilterFailed) {
-		text := outbound.Redact(l.Err.Error())
-		if may != nil { // a copy of the module may print what it has kept of other names
-			text = fmt.Sprintf("%v: %s", registry.ErrFilterFailed, withheld)
-		}
-		return &registry.LookupError{Name: l.Name, Err: &reworded{text, l.Err}}
-	}
 	if !ok || !slices.ContainsFunc(l.Registries, func(o registry.Outcome) bool { return o.Err != nil }) {
 		return err
 	}

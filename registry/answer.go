@@ -301,7 +301,7 @@ func (r *Result) filter(filters []NamedFilter, attrs Attrs, withoutPreferences b
 		case idle && !isNonBlocking(attrs):
 			r.Filters = append(r.Filters, FilterOutcome{f.Name, "skipped"})
 		case f.FailClosed, errors.Is(err, ErrFilterFailed):
-			return &LookupError{Name: r.Record.Key.Name, Err: errors.Join(ErrFilterFailed, err)}
+			return &LookupError{Name: r.Record.Key.Name, Err: &filterError{filter: f.Name, cause: err}}
 		default:
 			r.Filters = append(r.Filters, FilterOutcome{f.Name, "skipped"})
 		}

@@ -59,7 +59,7 @@ func (a *Answerer) RewrittenWith(attrs Attrs, rec *Record, version int, picks []
 		case err == nil:
 			doc = next
 		case f.FailClosed, errors.Is(err, ErrFilterFailed):
-			return nil, "", nil, &LookupError{Name: strings.Clone(rec.Key.Name), Err: errors.Join(ErrFilterFailed, err)}
+			return nil, "", nil, &LookupError{Name: strings.Clone(rec.Key.Name), Err: &filterError{filter: f.Name, cause: err}}
 		case !slices.Contains(unfiltered, f.Name):
 			unfiltered = append(unfiltered, f.Name)
 		}

@@ -81,6 +81,25 @@ func (d *Deny) Error() string { return fmt.Sprintf("filter %s denied: %s", d.Fil
 
 func (d *Deny) Unwrap() error { return ErrDenied }
 
+// A filterError is the failure of a filter as clients may read it. Its text leaves out the cause, in which
+// a plugin may quote its settings, a hidden instance or another client's request.
+type filterError struct {
+	filter string
+	cause  error
+}
+
+func (e *filterError) Error() string {
+	switch {
+	case errors.Is(e.cause, ErrSurveyOver):
+		return ErrSurveyOver.Error()
+	case errors.Is(e.cause, ErrUnsynced): // the node itself refuses, in place of a filter that it does not run
+		return fmt.Sprintf("%v: %s: %v", ErrFilterFailed, e.filter, e.cause)
+	}
+	return fmt.Sprintf("%v: %s has given no verdict; `edgecache status` says why", ErrFilterFailed, e.filter)
+}
+
+func (e *filterError) Unwrap() []error { return []error{ErrFilterFailed, e.cause} }
+
 // Hidden reports whether an error is a denial with status 404. The client must not
 // learn that the name exists.
 func Hidden(err error) bool {

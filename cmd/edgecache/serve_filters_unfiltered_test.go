@@ -90,7 +90,7 @@ func TestWhatFiltersDropAndSayIsOnlyForThoseWithTheRight(t *testing.T) {
 	for token, want := range map[string]string{
 		"root": `"filters":[{"filter":"zone","outcome":"applied","dropped":["w1","w3"]},{"filter":"broken","outcome":"failed","error":"`,
 		"eye":  `"filters":[{"filter":"zone","outcome":"applied"},{"filter":"broken","outcome":"failed"}]`,
-		"few":  `"error":"web: filter failed: the reason is in the status of the node"`,
+		"few":  `"error":"web: filter failed: broken has given no verdict; `,
 	} {
 		if body := textOf(t, openRequest(t, "GET", s.base+"/v1/explanations/web", token, "")); !strings.Contains(body, want) {
 			t.Errorf("%s gets %s\nwant %s", token, body, want)

@@ -211,7 +211,7 @@ func (r *Registry) CacheOptions() cache.Registry {
 	reg := cache.Registry{
 		Name: r.Name, Type: r.Type, Kind: r.Kind, Services: r.Services, Ask: r.Ask, Shape: r.Shape(), FormerShape: r.FormerShape(),
 		Watch: r.Watch, Timeout: r.Timeout, HardTimeout: r.HardTimeout, Retries: r.Retries, Rate: float64(r.Rate), WarmRate: float64(r.WarmRate),
-		FailOnDown: r.OnDown == "fail", Overrides: r.Overrides,
+		FailOnDown: r.OnDown == "fail", Overrides: r.Overrides, Plugin: r.Type == "wasm",
 	}
 	switch r.warmMode() {
 	case "all":
