@@ -168,6 +168,7 @@ leaves:               # this node as a parent
   max: 4096           # 0: the node takes no leaves
   per_token: 0        # 0: no limit
   insecure: false     # take leaves from other machines although there are no http.tokens
+  optional_filters: []  # filters without which leaves may answer; otherwise a leaf refuses what a filter that it lacks may hide
 
 history:              # live; see docs/operate/freeze.md
   keep: 1h            # how far back `edgecache freeze` can go; 0s: there is no history

@@ -165,6 +165,18 @@ func readableOf(list, readable []string) []string {
 	return list
 }
 
+// PatternsForLeaf returns those patterns of a registry's names that a leaf with these rules may learn.
+// The others match nothing that it gets.
+func (c *Cache) PatternsForLeaf(reads *registry.Reads, in string, list []string) []string {
+	us := c.ups.Load()
+	u := us.byName[in]
+	if u == nil || u.Kind == registry.KindKeys { // one record has many keys, which a pattern may name
+		return list
+	}
+	patterns, _ := us.readablePatterns(u, reads)
+	return slices.DeleteFunc(readableOf(list, patterns), func(pattern string) bool { return !slices.Contains(list, pattern) })
+}
+
 // fixedStart returns a pattern up to its first wildcard.
 func fixedStart(pattern string) string {
 	if i := strings.IndexAny(pattern, "*?"); i >= 0 {

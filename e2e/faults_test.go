@@ -44,6 +44,7 @@ var faultRows = map[faults.Kind]struct {
 	faults.FeedDegraded:       {summary: "feed degraded", alert: "Fault"},
 	faults.ForwarderDown:      {summary: "dns degraded", alert: "Fault"},
 	faults.FilterFailing:      {summary: "filter degraded", alert: "PluginFailing", series: "edgecache_plugins_breaker_open 1"},
+	faults.FilterMissing:      {summary: "filter degraded", alert: "Fault"},
 	faults.HandlerFailing:     {summary: "plugin degraded", alert: "Fault"},
 	faults.PluginOutdated:     {summary: "plugin degraded", alert: "Fault"},
 	faults.PluginLoses:        {summary: "plugin degraded", alert: "Fault"},

@@ -37,7 +37,7 @@ func (n *Node) handlers(plan *handlerPlan) []web.Named {
 	return n.reloads.former.withRefusal(n.plannedHandlers(plan))
 }
 
-// plannedHandlers returns the handlers of a plan. One that lags refuses the requests that it covers, as in [Node.filters].
+// plannedHandlers returns the handlers of a plan. One that lags refuses the requests that it covers, as in [Node.ownFilters].
 func (n *Node) plannedHandlers(plan *handlerPlan) []web.Named {
 	lags := n.rollouts.Lags() // first, because a lag ends after the new version has taken over
 	planned := plan.Load()    // likewise
@@ -66,20 +66,12 @@ func (refusingHandler) Kept() {}
 
 func (refusingHandler) Unused(_, _ string) {}
 
-// A neededHandler is one without which no node may answer for a mirror. Its JSON is on the wire and on disk.
-type neededHandler struct {
-	Name     string
-	Services []string `json:",omitempty"` // the globs that it must cover; none: the members agree on none
-
-	byPeers bool // the other members demand, or may demand, more of it than this member has
-}
-
 // neededBy returns the handlers of a member's mirror, in their order. The caller holds
 // n.reloading, or the node does not run yet.
-func (n *Node) neededBy(mirror string) (needs []neededHandler) {
+func (n *Node) neededBy(mirror string) (needs []neededPlugin) {
 	for _, h := range n.plannedHandlers(n.planned) {
 		if registry.MatchAny(h.Registries, mirror) {
-			needs = append(needs, neededHandler{Name: h.Name, Services: orAll(h.Services)})
+			needs = append(needs, neededPlugin{Name: h.Name, Services: orAll(h.Services)})
 		}
 	}
 	lacked := slices.Concat(n.peerHandlers, n.reloads.former.dropped)
@@ -92,47 +84,8 @@ func (n *Node) neededBy(mirror string) (needs []neededHandler) {
 	return needs
 }
 
-func orAll(globs []string) []string {
-	if len(globs) == 0 {
-		return []string{"*"}
-	}
-	return globs
-}
-
-// unmet returns the first need that a list of handlers does not meet, or nil. The order counts,
-// because a handler that answers by itself would get ahead of one that checks the login.
-func unmet(needs []neededHandler, list []web.Named, mirror string) *neededHandler {
-	for i := range needs {
-		need := &needs[i]
-		at := slices.IndexFunc(list, func(h web.Named) bool { return h.Name == need.Name })
-		if at < 0 || !registry.MatchAny(list[at].Registries, mirror) || !coversAll(list[at].Services, need.Services) {
-			return need
-		}
-		list = list[at+1:]
-	}
-	return nil
-}
-
-// coversAll reports whether own globs match all that those of wanted match. It may say no for two
-// different globs with a wildcard in the middle.
-func coversAll(own, wanted []string) bool {
-	for _, glob := range wanted {
-		covers := func(by string) bool {
-			start, open := strings.CutSuffix(by, "*")
-			if open && !strings.ContainsAny(start, "*?") {
-				return strings.HasPrefix(glob, start)
-			}
-			return by == glob || !strings.ContainsAny(glob, "*?") && registry.Match(by, glob)
-		}
-		if len(own) > 0 && !slices.ContainsFunc(own, covers) {
-			return false
-		}
-	}
-	return true
-}
-
 // withNeeds returns the setup of a mirror that answers nobody while the node lacks a needed handler.
-func withNeeds(s server.Setup, needs []neededHandler) server.Setup {
+func withNeeds(s server.Setup, needs []neededPlugin) server.Setup {
 	if len(needs) == 0 {
 		return s
 	}
@@ -164,12 +117,8 @@ func (n *Node) handlerFaults() (faults []fault.Fault) {
 		if need == nil {
 			continue
 		}
-		keys := "registries: [" + p.name + "]"
-		if len(need.Services) > 0 {
-			keys += fmt.Sprintf(`, services: ["%s"]`, strings.Join(need.Services, `", "`))
-		}
 		who := "the members answer"
-		remedy := fmt.Sprintf("add it to the mirror's handlers, or give filters an entry {name: %s, plugin: …, %s}, in the same order as on the members, and reload", need.Name, keys)
+		remedy := fmt.Sprintf("add it to the mirror's handlers, or give filters an entry %s, in the same order as on the members, and reload", need.entry(p.name))
 		if n.reloads.former.refuses(p.name) {
 			who, remedy = "it has answered", remedy+"; if the change is meant, make it on the other members too, and let this one reach them"
 		}
@@ -179,11 +128,11 @@ func (n *Node) handlerFaults() (faults []fault.Fault) {
 	return faults
 }
 
-// mayLackHandler reports whether this is a member that has no module yet for an entry that covers
-// a mirror. Only the module says whether the entry is a handler.
-func (n *Node) mayLackHandler(mirrors []inheritedMirror) bool {
+// lacksModule reports whether this is a member that has no module yet for an entry that covers one of
+// some registries. Only the module says whether the entry is needed, and whether it is a handler.
+func (n *Node) lacksModule(registries ...string) bool {
 	for name, p := range *n.managed.Load() {
-		covers := slices.ContainsFunc(mirrors, func(m inheritedMirror) bool { return registry.MatchAny(p.covers.Registries, m.Name) })
+		covers := slices.ContainsFunc(registries, func(in string) bool { return registry.MatchAny(p.covers.Registries, in) })
 		if p.kind == guest.KindFilter && covers && !n.runsEntry(name) {
 			return n.importer == nil
 		}

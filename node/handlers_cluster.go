@@ -57,14 +57,14 @@ func handlerFingerprints(handlers []web.Named, mirrors []string) (list []ownersh
 }
 
 // handlerChains has a member's handlers for each mirror, in their order.
-type handlerChains map[string][]neededHandler
+type handlerChains map[string][]neededPlugin
 
 func announcedChains(said *ownership.Announcement) handlerChains {
 	chains := handlerChains{}
 	for _, p := range said.Plugins {
 		text, isHandler := strings.CutPrefix(p.Name, announcedHandler)
 		name, mirror, _ := strings.Cut(text, announcedMirror)
-		h := neededHandler{Name: name}
+		h := neededPlugin{Name: name}
 		if isHandler && json.Unmarshal([]byte(p.Fingerprint), &h.Services) == nil {
 			chains[mirror] = append(chains[mirror], h)
 		}
@@ -105,8 +105,8 @@ func (c handlerChains) holds(f handlerFact) bool {
 	}
 }
 
-func indexOfHandler(chain []neededHandler, name string) int {
-	return slices.IndexFunc(chain, func(h neededHandler) bool { return h.Name == name })
+func indexOfHandler(chain []neededPlugin, name string) int {
+	return slices.IndexFunc(chain, func(h neededPlugin) bool { return h.Name == name })
 }
 
 // A handlerFact says that a mirror has a handler, and at most one more thing about that handler. Each fact
@@ -139,10 +139,10 @@ func (f handlerFact) isWitness(m ownership.Member) bool {
 }
 
 // addTo changes a chain so that the fact holds.
-func (f handlerFact) addTo(chain []neededHandler) []neededHandler {
+func (f handlerFact) addTo(chain []neededPlugin) []neededPlugin {
 	at := indexOfHandler(chain, f.Handler)
 	if at < 0 {
-		at, chain = len(chain), append(chain, neededHandler{Name: f.Handler})
+		at, chain = len(chain), append(chain, neededPlugin{Name: f.Handler})
 	}
 	chain[at].byPeers = true
 	h := chain[at]

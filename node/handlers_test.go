@@ -96,7 +96,7 @@ func TestWhichHandlersMeetTheNeedsOfAMirror(t *testing.T) {
 	named := func(name, mirror string, services ...string) web.Named {
 		return web.Named{Name: name, Registries: []string{mirror}, Services: services}
 	}
-	needs, last := []neededHandler{{Name: "login", Services: []string{"a/*", "b"}}, {Name: "join"}}, named("join", "api", "x")
+	needs, last := []neededPlugin{{Name: "login", Services: []string{"a/*", "b"}}, {Name: "join"}}, named("join", "api", "x")
 	for _, row := range []struct {
 		list  []web.Named
 		lacks string

@@ -18,7 +18,7 @@ func (n *Node) servedMirrors() (names []string) {
 	}
 	for _, m := range n.inherited.Load().Mirrors {
 		refuses := n.reloads.former.refuses(m.Name) || unmet(m.Handlers, n.plugins.Handlers(), m.Name) != nil
-		if !refuses && !n.mayLackHandler([]inheritedMirror{m}) {
+		if !refuses && !n.lacksModule(m.Name) {
 			names = append(names, m.Name)
 		}
 	}

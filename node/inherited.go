@@ -28,6 +28,7 @@ type inheritedConfig struct {
 	Keys       []consul.KeyStore     `json:",omitempty"`
 	Nacoses    []nacos.Place         `json:",omitempty"` // the registries of type nacos
 	Mirrors    []inheritedMirror     `json:",omitempty"`
+	Filters    neededFilters         // empty, and not absent, if there are none; see [withFormerNeeds]
 	HashedURLs bool                  `json:",omitempty"` // always set, because a leaf of 0.9 would otherwise store the URLs of writes in plain text
 }
 
@@ -63,7 +64,7 @@ var hiddenConsul = datacenter.Registry{Name: "?", Datacenter: "?"}
 // exportConfig returns the inherited configuration of a leaf, or nil if this node does not know it yet.
 func (n *Node) exportConfig(rights *link.Rights) []byte {
 	whole := n.inherited.Load()
-	if whole == nil || whole.awaitsCluster() || n.mayLackHandler(whole.Mirrors) {
+	if whole == nil || whole.awaitsCluster() || n.lacksModule(*n.names.Load()...) {
 		return nil
 	}
 	h := inheritedConfig{Policy: whole.Policy, Registries: n.cache.Bequeath(rights.Reads), HashedURLs: true}
@@ -88,6 +89,7 @@ func (n *Node) exportConfig(rights *link.Rights) []byte {
 	}
 	h.Nacoses = slices.DeleteFunc(slices.Clone(whole.Nacoses), func(p nacos.Place) bool { return known[p.Registry] == nil })
 	h.Mirrors = slices.DeleteFunc(slices.Clone(whole.Mirrors), func(m inheritedMirror) bool { return known[m.Name] == nil })
+	h.Filters = n.filtersForLeaf(whole.Filters, h.Registries, rights.Reads)
 	text, _ := json.Marshal(h) // it has only types that can be encoded
 	return text
 }

@@ -102,6 +102,7 @@ func (n *Node) inherit(text []byte) error {
 		return err
 	}
 	n.moveMirrors()
+	n.server.FiltersChanged()
 	n.importer.learned.Store(true)
 	return nil
 }
@@ -111,6 +112,7 @@ func (n *Node) applyInherited(text []byte) error {
 	im := n.importer
 	im.mu.Lock()
 	defer im.mu.Unlock()
+	text = withFormerNeeds(text, n.inherited.Load())
 	same := bytes.Equal(text, im.text)
 	h, err := im.parse(text)
 	if err != nil {
@@ -180,8 +182,17 @@ func (n *Node) serveInherited(h *inheritedConfig) {
 	}
 }
 
-// reloadCache applies the node's own registries and section `cache`. Of these, a leaf has only the sizes.
+// reloadCache applies the node's own registries, its section `cache`, and what its leaves need for those registries.
 func (n *Node) reloadCache(cfg *config.Config, opened sources) error {
+	if err := n.reloadRegistries(cfg, opened); err != nil {
+		return err
+	}
+	n.needs.waived.Store(&cfg.Leaves.OptionalFilters)
+	return nil
+}
+
+// reloadRegistries applies the registries and the section `cache`. Of these, a leaf has only the sizes.
+func (n *Node) reloadRegistries(cfg *config.Config, opened sources) error {
 	im, o := n.importer, cfg.Cache
 	if im == nil {
 		return n.useSources(cfg, opened)

@@ -63,23 +63,23 @@ type inheritedMirror struct {
 	Rules             []mirror.Rule
 	Contents          []mirror.ContentRule `json:",omitempty"`
 	Timeout           time.Duration
-	Handlers          []neededHandler `json:",omitempty"`
-	Logins            mirror.Logins   `json:",omitzero"`
-	Earlier           []string        `json:",omitempty"`
-	Private           bool            `json:",omitempty"` // see [mirror.CredentialsPrivate]
-	Separate          bool            `json:",omitempty"` // see [mirror.CredentialsSeparate]
-	StorePrivate      bool            `json:",omitempty"`
-	IgnorePrivate     bool            `json:",omitempty"`
-	ContainerRegistry bool            `json:",omitempty"`
-	Website           bool            `json:",omitempty"`
-	FetchAsStranger   bool            `json:",omitempty"`
-	StrangerAddress   string          `json:",omitempty"`
-	UnknownAddress    string          `json:",omitempty"`
-	Authenticates     bool            `json:"Lends,omitempty"` // only of a web site, or with Contents
-	IgnoreCookies     []string        `json:",omitempty"`
-	SessionCookies    []string        `json:",omitempty"`
-	HidesSecrets      bool            `json:",omitempty"` // always set, because a leaf of 0.9 would otherwise keep secrets in its names
-	MaxBody           int64           `json:",omitempty"`
+	Handlers          []neededPlugin `json:",omitempty"`
+	Logins            mirror.Logins  `json:",omitzero"`
+	Earlier           []string       `json:",omitempty"`
+	Private           bool           `json:",omitempty"` // see [mirror.CredentialsPrivate]
+	Separate          bool           `json:",omitempty"` // see [mirror.CredentialsSeparate]
+	StorePrivate      bool           `json:",omitempty"`
+	IgnorePrivate     bool           `json:",omitempty"`
+	ContainerRegistry bool           `json:",omitempty"`
+	Website           bool           `json:",omitempty"`
+	FetchAsStranger   bool           `json:",omitempty"`
+	StrangerAddress   string         `json:",omitempty"`
+	UnknownAddress    string         `json:",omitempty"`
+	Authenticates     bool           `json:"Lends,omitempty"` // only of a web site, or with Contents
+	IgnoreCookies     []string       `json:",omitempty"`
+	SessionCookies    []string       `json:",omitempty"`
+	HidesSecrets      bool           `json:",omitempty"` // always set, because a leaf of 0.9 would otherwise keep secrets in its names
+	MaxBody           int64          `json:",omitempty"`
 
 	unheard bool // this member is new, so Handlers may lack those of its cluster
 }
@@ -147,7 +147,7 @@ func (n *Node) completed(s server.Setup) server.Setup {
 		s.Refusal = unheardMirror(in.Name)
 	}
 	if n.importer == nil { // A reload may end the need for one of its own handlers while a request is under way.
-		return withNeeds(s, slices.DeleteFunc(slices.Clone(in.Handlers), func(h neededHandler) bool { return !h.byPeers }))
+		return withNeeds(s, slices.DeleteFunc(slices.Clone(in.Handlers), func(h neededPlugin) bool { return !h.byPeers }))
 	}
 	s = withNeeds(s, in.Handlers)
 	if !known { // without the rules, a write would not invalidate all that it changes

@@ -122,9 +122,10 @@ type Node struct {
 	datacenters *datacenters
 
 	inherited  atomic.Pointer[inheritedConfig] // nil: the node is a leaf that has not had a parent
-	importer   *importer                       // nil: the node has no parent
-	copiesUp   *copies.Leaf                    // likewise
-	copiesDown atomic.Pointer[copies.Parent]   // nil: the node has no port for leaves, or is not open
+	needs      filterNeeds
+	importer   *importer                     // nil: the node has no parent
+	copiesUp   *copies.Leaf                  // likewise
+	copiesDown atomic.Pointer[copies.Parent] // nil: the node has no port for leaves, or is not open
 
 	reloading    sync.Mutex // held during a reload, so that there is one at a time; protects the fields below
 	config       *config.Config
@@ -212,6 +213,7 @@ func (n *Node) newEngine(cfg *config.Config) error {
 		n.copiesUp = copies.NewLeaf(copies.LeafOptions{Inherit: n.inherit, Position: n.follower.Position})
 	}
 	n.inherited.Store(inherited)
+	n.needs.waived.Store(&cfg.Leaves.OptionalFilters)
 	if n.gossip, err = n.newGossip(cfg); err == nil {
 		n.newFreezes(cfg)
 		n.loadRestart(opened, regs)

@@ -37,7 +37,7 @@ func (n *Node) Status() registry.NodeStatus {
 		clients := n.nacos.Stats().NacosStatus
 		s.Nacos = &clients
 	}
-	s.Outages = n.outages(&s)
+	s.Outages = append(n.outages(&s), n.filterOutages(faults)...)
 	fault.SetFlags(&s, n.flags())
 	return s
 }
@@ -67,7 +67,7 @@ func (n *Node) ready() (ready bool, faults []fault.Fault) {
 	}
 	tried, losses := n.restart.Ready()
 	ready = ready && tried && len(n.rollouts.Lags()) == 0
-	faults = slices.Concat(faults, losses, n.addressFaults(faults), n.feeds.faults(), n.mirrorFaults(), n.serviceFaults(), n.handlerFaults(), n.plugins.Faults(), n.rollouts.Faults())
+	faults = slices.Concat(faults, losses, n.addressFaults(faults), n.feeds.faults(), n.mirrorFaults(), n.serviceFaults(), n.handlerFaults(), n.filterFaults(), n.plugins.Faults(), n.rollouts.Faults())
 	if n.dns != nil {
 		faults = append(faults, n.dns.Faults()...)
 	}

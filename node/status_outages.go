@@ -168,6 +168,21 @@ func (n *Node) feedOutage(s *registry.NodeStatus, f fault.Fault) registry.Outage
 	return o
 }
 
+// filterOutages explains the filters that fail.
+func (n *Node) filterOutages(faults []fault.Fault) (list []registry.Outage) {
+	for _, f := range n.plugins.Filters() {
+		clientsGet := "Where it fails, clients get unfiltered answers."
+		if f.FailClosed {
+			clientsGet = "Where it fails, clients get 503, even for what is cached."
+		}
+		for _, failing := range fault.Select(faults, f.Name, fault.FilterFailing) {
+			list = append(list, registry.Outage{Of: "filter", Name: f.Name, What: "The filter " + f.Name + " fails.",
+				ClientsGet: clientsGet, Remedy: sentence(failing.Remedy), Reasons: []string{failing.Text}})
+		}
+	}
+	return list
+}
+
 // recordNouns has what people call one record of a kind.
 var recordNouns = map[registry.Kind]string{registry.KindService: "service", registry.KindResponse: "response", registry.KindValue: "value"}
 

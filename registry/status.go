@@ -79,10 +79,10 @@ type UnsyncedStatus struct {
 	Remedy     string `json:"remedy"` // whole sentences, with commands and keys in backticks
 }
 
-// An Outage explains to people that a node does not reach something. Its texts are whole
-// sentences, with commands and keys in backticks, and times as in RFC 3339.
+// An Outage explains to people that a node does not reach something, or that a filter fails. Its texts
+// are whole sentences, with commands and keys in backticks, and times as in RFC 3339.
 type Outage struct {
-	Of         string   `json:"of"` // registry, mirror, feed or parent
+	Of         string   `json:"of"` // registry, mirror, feed, parent or filter
 	Name       string   `json:"name,omitempty"`
 	What       string   `json:"what"`
 	ClientsGet string   `json:"clients_get"`

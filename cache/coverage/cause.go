@@ -114,6 +114,8 @@ var texts = map[Cause]string{
 	"proxy":       "the node only forwards such requests",
 	"guard":       "a guard admits nobody by a stale response, unless its mirror or rule has `stale_if_error`",
 	"handler":     "the handler fails already",
+
+	traffic.ReasonFailedFilter: "a filter fails already, or the node lacks one",
 }
 
 // text describes a cause with the details of a request that has it.

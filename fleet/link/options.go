@@ -41,6 +41,8 @@ type LeavesOptions struct {
 	Max      int      `yaml:"max"`       // 0: the node takes no leaves
 	PerToken int      `yaml:"per_token"` // 0: only Max counts
 	Insecure bool     `yaml:"insecure"`  // take leaves off the loopback although there are no tokens
+
+	OptionalFilters []string `yaml:"optional_filters"` // globs of the filters without which leaves may answer
 }
 
 // LeafToken is the name that edgecache init gives to the token of leaves.

@@ -18,7 +18,7 @@ import (
 var liveKeys = []string{
 	"registries", "mirrors", "feeds", "filters", "cache", "history", "log", "cli", "admin.tokens", "admin.hosts", "oidc.roles", "oidc.name_claim", "oidc.end_at_expiry",
 	"parent.address", "parent.token_file", "parent.ca", "parent.server_name", "parent.insecure", "parent.proxy", "parent.proxy_file",
-	"leaves.tokens", "leaves.max", "leaves.per_token", "leaves.insecure",
+	"leaves.tokens", "leaves.max", "leaves.per_token", "leaves.insecure", "leaves.optional_filters",
 	"http.tokens", "http.without_tokens", "admin.without_tokens", "http.cors", "http.zones", "http.trusted_proxies", "http.limits", "http.max_age", "http.http2", "gossip.lease",
 }
 

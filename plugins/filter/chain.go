@@ -1,12 +1,10 @@
 package filter
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/edgecache/edgecache/internal/model/fault"
@@ -187,10 +185,9 @@ func (c *Chain) Status() (list []registry.PluginStatus) {
 	return list
 }
 
-// Faults returns one for each filter whose breaker is open, for each handler that fails, and for each
-// of either that runs an older version than that of its file.
+// Faults returns one for each filter or handler that fails, and for each
+// that runs an older version than that of its file.
 func (c *Chain) Faults() (list []registry.Fault) {
-	const mostNamed = 3
 	for _, f := range *c.runs.Load() {
 		if f.isOutdated() {
 			list = append(list, fault.OfOutdatedPlugin(f.name))
@@ -200,19 +197,9 @@ func (c *Chain) Faults() (list []registry.Fault) {
 			failing.Remedy = "`edgecache plugin failures " + f.name + "` says why"
 			list = append(list, failing)
 		}
-		g := f.current.Load()
-		if g == nil {
-			continue
+		if g := f.current.Load(); g != nil && g.isFailing() {
+			list = append(list, g.fault())
 		}
-		state, names := g.breakers.state()
-		if state == "closed" {
-			continue
-		}
-		services := cmp.Or(strings.Join(names[:min(len(names), mostNamed)], ", "), "all services")
-		if len(names) > mostNamed {
-			services += fmt.Sprintf(" and %d more", len(names)-mostNamed)
-		}
-		list = append(list, fault.New(fault.FilterFailing, f.name, "filter %s: its breaker is open for %s, so answers are %s", f.name, services, g.answers()))
 	}
 	return list
 }

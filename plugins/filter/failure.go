@@ -1,8 +1,12 @@
 package filter
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
+	"strings"
 
+	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -23,6 +27,7 @@ func (g *generation) succeeded(b *breaker, trial bool) {
 		b.made.Add(1)
 	}
 	b.succeeded(trial)
+	g.Stats.Well()
 }
 
 // failed reports a failure to the breaker that allowed the call. The common breaker does
@@ -108,4 +113,27 @@ func (g *generation) answers() string {
 
 func (g *generation) warn(message string, e *guest.Failure, key registry.Key, answers string) {
 	g.Logger.Warn(message, "service", key.Name, "registry", key.Registry, "version", g.Module.Version(), "answers", answers, "kind", e.Kind, "err", e.Err)
+}
+
+// isFailing reports whether the filter has failed lately, or has not worked since its last failure.
+// Time alone mends nothing.
+func (g *generation) isFailing() bool {
+	state, _ := g.breakers.state()
+	return state != "closed" || g.failures.Failing() || g.Stats.Failing()
+}
+
+// fault describes a filter that is failing. It does not quote the guest, because a leaf's faults reach its parents.
+func (g *generation) fault() registry.Fault {
+	const mostNamed = 3
+	what := "it has failed, and where it fails, answers are " + g.answers()
+	if state, names := g.breakers.state(); state != "closed" {
+		services := cmp.Or(strings.Join(names[:min(len(names), mostNamed)], ", "), "all services")
+		if len(names) > mostNamed {
+			services += fmt.Sprintf(" and %d more", len(names)-mostNamed)
+		}
+		what = fmt.Sprintf("its breaker is open for %s, so answers are %s", services, g.answers())
+	}
+	f := fault.New(fault.FilterFailing, g.Name, "filter %s: %s", g.Name, what)
+	f.Remedy = "correct the plugin or its settings: `edgecache plugin failures " + g.Name + "` shows its errors"
+	return f
 }

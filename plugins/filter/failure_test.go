@@ -48,6 +48,9 @@ func TestFailuresNameTheirServiceAndVersion(t *testing.T) {
 		if r := s.RecentFailures; len(r) != 2 || r[0].SHA256 != s.SHA256 || r[1].SHA256 != first.SHA256 || r[1].Count != 2 || s.Unfiltered != 2 {
 			t.Errorf("after a failure of the next version, which fails closed: %+v", s)
 		}
+		if time.Sleep(time.Hour); f.Status().State != registry.PluginFailing {
+			t.Error("it is ok although no call has worked since its failure")
+		}
 		if first.Running != (registry.PluginCounts{Calls: 3, Failed: 2, Own: 2, Unfiltered: 2}) || s.Running != (registry.PluginCounts{Calls: 1, Failed: 1, Own: 1}) {
 			t.Errorf("the first version counts %+v, and the next %+v", first.Running, s.Running)
 		}

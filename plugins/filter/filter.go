@@ -238,6 +238,7 @@ func (g *generation) run(attrs registry.Attrs, rec *registry.Record, sel *regist
 	}
 	if d := e.memo.get(key); d != nil {
 		g.Stats.Memoized.Add()
+		g.Stats.Well()
 		return d.apply(rec, sel, g.least)
 	}
 	return g.ask(&question{entry: e, key: key, attrs: attrs, rec: rec, sel: sel})

@@ -63,7 +63,7 @@ func (g *generation) done() <-chan struct{} { return g.over }
 func (g *generation) describe(s *registry.PluginStatus) {
 	pending := uint64(len(g.queue.slow)) + uint64(g.blaming.Load()) // before the counts, to which they move
 	s.Breaker, s.OpenFor = g.breakers.state()
-	if s.Breaker != "closed" || g.failures.Failing() {
+	if g.isFailing() {
 		s.State = registry.PluginFailing
 	}
 	g.Module.Report(s)

@@ -7,8 +7,11 @@ import { count, duration, percent } from "./text.js";
 
 /** @import { Coverage } from "../types" */
 
+/** A feed or a filter may have the name of a source. @param {import("../types").Outage} o */
+const isOfSource = (o) => o.of === "registry" || o.of === "mirror";
+
 /** A leaf without its parent has lost all sources. @param {string} name */
-const isDown = (name) => !!state.status?.outages?.some((o) => o.of === "parent" || (o.of !== "feed" && o.name === name));
+const isDown = (name) => !!state.status?.outages?.some((o) => o.of === "parent" || (isOfSource(o) && o.name === name));
 
 /**
  * Returns how many requests had one of some outcomes while the page has watched, for a minute at most.

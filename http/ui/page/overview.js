@@ -94,7 +94,7 @@ function draw(answer, problem) {
   if (!status) return null;
   const outages = status.outages ?? [];
   // The figures of an outage come before its banners, which fill a phone's screen. Each view begins with the banner about a parent.
-  const clients = html`<${Clients} coverage=${coverage} />`, inOutage = outages.some((o) => o.of !== "feed");
+  const clients = html`<${Clients} coverage=${coverage} />`, inOutage = outages.some((o) => o.of !== "feed" && o.of !== "filter");
   return html`
     ${inOutage && clients}
     ${outages.filter((o) => o.of !== "parent").map((o) => html`<${Outage} key="${o.of} ${o.name}" outage=${o} />`)}

@@ -50,6 +50,7 @@ const (
 	ForwarderDown Kind = "forwarder_down"
 
 	FilterFailing  Kind = "filter_failing"
+	FilterMissing  Kind = "filter_missing"
 	HandlerFailing Kind = "handler_failing"
 	PluginLagging  Kind = "plugin_lagging"
 	PluginOutdated Kind = "plugin_outdated"
@@ -103,6 +104,7 @@ var summaries = map[Kind]string{
 	FeedDegraded:       "feed degraded",
 	ForwarderDown:      "dns degraded",
 	FilterFailing:      "filter degraded",
+	FilterMissing:      "filter degraded",
 	HandlerFailing:     "plugin degraded",
 	PluginLagging:      "plugin degraded",
 	PluginOutdated:     "plugin degraded",

@@ -87,6 +87,9 @@ const ReasonProxy = "proxy"
 // ReasonHandler is why a read fails whose handler has failed although its fetches have not.
 const ReasonHandler = "handler"
 
+// ReasonFailedFilter is why a read fails that a filter has not judged.
+const ReasonFailedFilter = "failed_filter"
+
 // ReasonGuard is why the copy for a guard's fetch does not count in an outage.
 const ReasonGuard = "guard"
 
@@ -142,6 +145,9 @@ func (r *Request) NoteLookup(asked registry.Key, a *registry.Answer, err error) 
 	outcome := OfLookup(a, err)
 	if outcome > r.Outcome {
 		r.Held = outcome == Miss && a.Fwd != registry.ForwardMiss
+		if outcome == Error && errors.Is(err, registry.ErrFilterFailed) {
+			r.Reason = ReasonFailedFilter
+		}
 	}
 	r.Note(outcome, source, asked.Name)
 }
