@@ -19,7 +19,7 @@ func TestInitWritesFoldersThatPassTheCheckWhereverTheyAre(t *testing.T) {
 	expectRun(t, 0, "wrote", "init", "--role", "leaf", "branches", like)
 	expectRun(t, 1, "is not in admin.tokens", "init", "edge-9", "--like", "cluster/branches/edgecache.yaml")
 	said += expectRun(t, 0, "https://[fd00::3]:7400", "init", "fd00::3", like)
-	said += expectRun(t, 0, "do not apply to leaves", "init", "--role", "parent", "site-1", like)
+	said += expectRun(t, 0, "wrote", "init", "--role", "parent", "site-1", like)
 	said += expectRun(t, 0, "any number of machines", "init", "--role", "leaf", "shops", "--parent", "site-1", "--shared", filepath.Join(filepath.Dir(config), "json.yaml"))
 	expectRun(t, 1, "leaves have no certificate", "init", "--renew", "shops")
 	said += expectRun(t, 0, "Wrote 4 certificates", "init", "--renew")
@@ -141,5 +141,30 @@ func TestInitRefusesWhatCouldNotWork(t *testing.T) {
 	expectRun(t, 1, "a leaf has no registries", "init", "--role", "leaf", "shops", "--shared", testkit.Files(t, "c.yaml", "registries: []"))
 	if left, err := os.ReadDir("."); err != nil || len(left) > 0 {
 		t.Errorf("init leaves %v, %v", left, err)
+	}
+}
+
+func TestInitGivesLeavesTheFiltersOfTheirParents(t *testing.T) {
+	config := testkit.Files(t, "shared.yaml", `registries: [{name: c, type: consul}, {name: api, type: http, address: 'http://127.0.0.1:1', listen: '127.0.0.1:8081'}]
+plugins: {require: none, download: {timeout: 7s}}
+filters:
+  - {name: wrap, plugin: ./wrap.js}
+  - {name: hide, plugin: ./hide.js, services: [web], config: {tags: [a, "1"]}}
+  - {name: near, plugin: "builtin:zone-affinity"}
+`, "hide.js", "/* edgecache {name: hide, kind: filter} */\nexport const filter = (all) => all;", "wrap.js", "export default { fetch: (request) => fetch(request) };",
+		"memory.yaml", "cache: {memory: 77MiB}", "none.yaml", "filters: []")
+	beside := func(name string) string { return filepath.Join(filepath.Dir(config), name) }
+	t.Chdir(t.TempDir())
+	expectRun(t, 0, "", "init", "edge-1.example", "--shared", config)
+	const like = "--like=cluster/edge-1.example/edgecache.yaml"
+	expectRun(t, 0, "The filters are those in", "init", "--role", "parent", "site-1", like)
+	expectRun(t, 0, "The filters are those in", "init", "--role", "leaf", "shops", "--shared", beside("memory.yaml"), like)
+	expectRun(t, 0, "cluster/site-1", "init", "--role", "leaf", "tills", "--parent", "site-1")
+	expectRun(t, 0, "lack [hide near]", "init", "--role", "leaf", "bare", "--shared", beside("none.yaml"), like)
+	for _, folder := range []string{"site-1", "shops", "tills"} {
+		out := expectRun(t, 0, "name: hide", "check", "--config", filepath.Join("cluster", folder, "edgecache.yaml"))
+		if !strings.Contains(out, "name: near") || !strings.Contains(out, `"1"`) || strings.Contains(out, "wrap") || strings.Contains(out, "timeout: 7s") {
+			t.Errorf("%s has:\n%s", folder, out)
+		}
 	}
 }

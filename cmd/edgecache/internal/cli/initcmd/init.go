@@ -24,6 +24,8 @@ type initFlags struct {
 	like            string
 	days            uint16
 	renew           bool
+
+	filtersNote string // says which filters new leaves have got
 }
 
 func Command(g *cli.Globals) *cobra.Command {

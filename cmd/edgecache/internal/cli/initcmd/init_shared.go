@@ -18,16 +18,31 @@ import (
 // shared returns what all nodes of the plan have in their folders. Later members
 // get what the first ones got, since members that differ share no records.
 func (f *initFlags) shared() (setup.Files, error) {
+	if f.plan.Role != setup.Member {
+		return f.sharedByLeaves()
+	}
 	if f.file != "" {
 		return readShared(f.file, f.plan.Role)
-	}
-	if f.plan.Role != setup.Member {
-		return nil, nil
 	}
 	if _, err := os.Stat(filepath.Join(f.dir, setup.OperatorFolder)); err != nil {
 		return setup.Sample(), nil
 	}
 	return readShared(filepath.Join(f.dir, setup.OperatorFolder, setup.SharedFolder, setup.ConfigFile), f.plan.Role)
+}
+
+// sharedByLeaves returns the files of --shared, and the filters of the parents.
+func (f *initFlags) sharedByLeaves() (files setup.Files, err error) {
+	files = setup.Files{}
+	if f.file != "" {
+		if files, err = readShared(f.file, f.plan.Role); err != nil {
+			return nil, err
+		}
+	}
+	above, err := f.filtersAbove()
+	if err == nil && len(above.names) > 0 {
+		f.filtersNote, err = above.addTo(files, f.plan.Role)
+	}
+	return files, err
 }
 
 // readShared returns a configuration, and the files that it names by relative paths.
@@ -37,7 +52,11 @@ func readShared(file string, role setup.Role) (setup.Files, error) {
 	if err != nil {
 		return nil, err
 	}
-	text = textfile.LineFeeds(text)
+	return sharedOf(file, textfile.LineFeeds(text), role)
+}
+
+// sharedOf is [readShared] for some sections of a file.
+func sharedOf(file string, text []byte, role setup.Role) (setup.Files, error) {
 	cfg, err := config.Decode(file, text)
 	if err != nil {
 		return nil, err

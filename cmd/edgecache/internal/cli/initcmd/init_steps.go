@@ -54,8 +54,8 @@ func printNextSteps(w io.Writer, f *initFlags, r *setup.Result) {
 		fmt.Fprintln(w, "\nThe leaves' token reads, and invalidates only the mirrors of the first members, if they have any.\nFor more, change its entry in http.tokens above the leaves.")
 		fmt.Fprintln(w, "If a leaf's mirror has a member's mirror as its address, list the leaves in http.trusted_proxies of that member.")
 	}
-	if f.plan.Role != setup.Member && f.file == "" {
-		fmt.Fprintln(w, "\nThe filters of the members do not apply to leaves; --shared gives leaves their own.")
+	if f.filtersNote != "" {
+		fmt.Fprintln(w, "\n"+f.filtersNote)
 	}
 }
 

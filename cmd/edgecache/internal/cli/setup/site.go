@@ -84,6 +84,20 @@ func nodeAt(address string) string {
 	return ""
 }
 
+// ParentConfigs returns where init would have written the configurations of the parents that a plan names.
+func (p Plan) ParentConfigs(dir string) (files []string) {
+	addresses, _ := parseParents(p.Parents) // Check reports the error
+	if p.Site != "" {
+		addresses = slices.Insert(addresses, 0, net.JoinHostPort(strings.Trim(p.Site, "[]"), "1"))
+	}
+	for _, address := range addresses {
+		if node := nodeAt(address); node != "" {
+			files = append(files, filepath.Join(dir, node, ConfigFile))
+		}
+	}
+	return files
+}
+
 func (o *operator) isMember(dir, address string) bool {
 	_, err := os.Stat(filepath.Join(dir, nodeAt(address), membersCAFile))
 	return err == nil || slices.ContainsFunc(o.join, func(member string) bool { return nodeAt(member) == nodeAt(address) })
