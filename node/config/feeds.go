@@ -100,6 +100,17 @@ func (f *Feed) Writing() feed.Writing {
 	return feed.Writing{}
 }
 
+// Group returns the group that the feed's entry names, or "".
+func (f *Feed) Group() string {
+	switch o := f.Options.(type) {
+	case *kafka.Options:
+		return o.Group
+	case *nats.Options:
+		return o.Group
+	}
+	return ""
+}
+
 // Fingerprint is the same on nodes that make the same invalidations of the same
 // messages. Each node may have its own way to the broker, so addresses and
 // credentials do not count.

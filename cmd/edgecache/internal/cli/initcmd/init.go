@@ -95,6 +95,10 @@ func initHosts(g *cli.Globals, ctx context.Context, f *initFlags) (err error) {
 	if f.plan.Shared, err = f.shared(); err != nil {
 		return err
 	}
+	notes, err := f.groupFeeds()
+	if err != nil {
+		return err
+	}
 	if err := describeShared(&f.plan); err != nil {
 		return err
 	}
@@ -110,7 +114,7 @@ func initHosts(g *cli.Globals, ctx context.Context, f *initFlags) (err error) {
 	if err != nil {
 		return err
 	}
-	for _, note := range cfg.MissingWriter() {
+	for _, note := range append(notes, cfg.MissingWriter()...) {
 		fmt.Fprintln(g.Stderr, "note:", note)
 	}
 	return nil
