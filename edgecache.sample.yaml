@@ -259,7 +259,7 @@ registries:
     timeout: 2s         # of one call
     retries: 2
     rate: 200           # calls a second; 0: unlimited
-    on_down: next       # if the registry is down: next asks the next registry, fail ends the lookup
+    on_down: auto       # if the registry is down: next asks the next registry, fail ends the lookup, auto only for its known names
     documents: true     # keep the registry's own JSON, which about doubles the memory
 #  - name: consul
 #    type: consul

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/model/ondown"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -197,7 +198,7 @@ func (s *scenario) registry(name string, settings []string) {
 		case "services":
 			r.Services = strings.Split(value, ",")
 		case "on_down":
-			r.FailOnDown = value == "fail"
+			r.OnDown = ondown.Policy(value)
 		default:
 			s.t.Fatalf("unknown setting %q", setting)
 		}

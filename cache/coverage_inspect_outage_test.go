@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/model/ondown"
 	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
@@ -85,7 +86,7 @@ func TestAReserveKnowsWhetherLookupsGoOn(t *testing.T) {
 		for _, name := range []string{"next", "fail", "last"} {
 			list = append(list, unwatched(name, registrytest.NewFake(name)))
 		}
-		list[1].FailOnDown = true
+		list[1].OnDown = ondown.Fail
 		c := open(t, nil, list...)
 		for name, got := range c.Reserves() {
 			if got.Next != (name == "next") || got.Peer {

@@ -143,7 +143,7 @@ func (c *Cache) lookupUnsynced(ctx context.Context, q *registry.Query) (registry
 // resolve asks the registries in their configured order, and answers from the
 // first that has the name, even if that record is stale. If a registry does not
 // have the name, or is down, it asks the next one. A registry that is down
-// makes the answer partial or, if it is configured with FailOnDown, ends the
+// makes the answer partial or, if its OnDown says so, ends the
 // lookup. So does one whose record is only too old for the query. resolve
 // answers "not found" only if every registry says so.
 func (c *Cache) resolve(ctx context.Context, order []*upstream, q *registry.Query, now, until time.Duration) (registry.Answer, error) {
@@ -186,9 +186,9 @@ func (c *Cache) resolve(ctx context.Context, order []*upstream, q *registry.Quer
 			outcomes = slices.Grow(outcomes, len(order)) // once, as there may be a thousand
 		}
 		outcome := f.outcome(u)
-		outcome.Listed = f.class == classDown && u.listed(q.Name)
+		outcome.Listed = f.class == classDown && c.isKnownIn(u, q.Name)
 		outcomes = append(outcomes, outcome)
-		if f.class == classDown && (u.FailOnDown || f.withheld) {
+		if f.class == classDown && (u.OnDown.Ends(outcome) || f.withheld) {
 			break
 		}
 		now = c.now()
@@ -197,6 +197,15 @@ func (c *Cache) resolve(ctx context.Context, order []*upstream, q *registry.Quer
 		return c.answerDown(q, failed, slices.Clone(outcomes))
 	}
 	return c.answerAbsent(shared, q, f, slices.Clone(outcomes))
+}
+
+// isKnownIn reports whether a registry, or a part of a merge, had a name when the node last heard of it.
+func (c *Cache) isKnownIn(u *upstream, name string) bool {
+	if u.merges() {
+		return slices.ContainsFunc(u.parts, func(part *upstream) bool { return part.covers("", name) && c.isKnownIn(part, name) })
+	}
+	e := c.mem.peek(registry.Key{Registry: u.Name, Name: name})
+	return e.record() != nil || !e.denied() && u.listed(name)
 }
 
 // lookupEither asks a registry that may be a merge.

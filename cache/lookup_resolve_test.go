@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/model/ondown"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -163,7 +164,9 @@ func TestResolutionFollowsTheTable(t *testing.T) {
 func resolveOnce(t *testing.T, form, a, b string) string {
 	ra, loadA := prepare("a", a, "a1")
 	rb, loadB := prepare("b", b, "b1")
-	ra.FailOnDown = form == "on_down: fail"
+	if form == "on_down: fail" {
+		ra.OnDown = ondown.Fail
+	}
 	list := []cache.Registry{ra, rb}
 	if form == "merge" {
 		list = append(list, cache.Registry{Name: "m", Kind: registry.KindService, Of: []string{"a", "b"}})

@@ -14,6 +14,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/scratch"
 	"github.com/edgecache/edgecache/internal/model/ask"
+	"github.com/edgecache/edgecache/internal/model/ondown"
 	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -239,7 +240,7 @@ type Registry struct {
 	HardTimeout time.Duration   // how long a lookup goes on after it has counted as timed out, from its start; 0: 10 s if Timeout is 0, else not at all
 	Retries     int             // how often a fetch repeats a failed call, at most
 	Rate        float64         // how many calls a second are allowed; 0: any number
-	FailOnDown  bool            // on_down: fail; a lookup ends here if the registry is down
+	OnDown      ondown.Policy   // whether a lookup ends here if the registry is down
 	Overrides   Overrides
 
 	// FormerShape is the Shape that release 0.3 has stored for the same options, if that

@@ -2,11 +2,13 @@ package cache_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/edgecache/edgecache/cache"
+	"github.com/edgecache/edgecache/internal/model/ondown"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -93,7 +95,9 @@ func TestASlowRegistryIsAwaitedIfNoOtherCanAnswer(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				first, second := webAndCart()
 				r := unwatched("first", first)
-				r.FailOnDown = row.failOnDown
+				if row.failOnDown {
+					r.OnDown = ondown.Fail
+				}
 				c := open(t, nil, r, unwatched("second", second))
 				if _, err := asked(c, row.name); err != nil && !errors.Is(err, registry.ErrNotFound) {
 					t.Fatal(err)
@@ -105,6 +109,40 @@ func TestASlowRegistryIsAwaitedIfNoOtherCanAnswer(t *testing.T) {
 					t.Error(describe(a, err))
 				}
 			})
+		})
+	}
+}
+
+func TestALaterRegistryAnswersOnlyForNamesThatTheOneThatIsDownIsNotKnownToHave(t *testing.T) {
+	for onDown, want := range map[ondown.Policy]string{ondown.Auto: "cart never", ondown.Next: "web listed cart never", ondown.Fail: ""} {
+		synctest.Test(t, func(t *testing.T) {
+			first, second := webAndCart()
+			names := []string{"web", "listed", "cart", "never"}
+			for _, name := range names {
+				second.Put(name, instance("b"))
+			}
+			r := unwatched("first", first)
+			r.OnDown, r.Warm = onDown, []string{"listed"}
+			first.Put("listed", instance("a"))
+			c := open(t, nil, r, unwatched("second", second))
+			asked(c, "web")
+			asked(c, "cart")
+			synctest.Wait()
+
+			first.SetError(errors.New("down"))
+			all := &registry.Invalidation{Mode: registry.ModeHard, Selectors: []registry.Selector{{Key: registry.Key{Registry: "first"}}}}
+			if err := c.Invalidate(t.Context(), all); err != nil {
+				t.Fatal(err)
+			}
+			var answered []string
+			for _, name := range names {
+				if _, err := asked(c, name); err == nil {
+					answered = append(answered, name)
+				}
+			}
+			if got := strings.Join(answered, " "); got != want {
+				t.Errorf("with %s, the second registry answers for %q, want %q", onDown, got, want)
+			}
 		})
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/freshness"
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/cache/internal/ratelimit"
+	"github.com/edgecache/edgecache/internal/model/ondown"
 	"github.com/edgecache/edgecache/internal/model/ownership"
 	shared "github.com/edgecache/edgecache/internal/model/watch"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
@@ -621,7 +622,7 @@ func (us *upstreams) besides(u *upstream, q *registry.Query) (others []*upstream
 	if i < 0 {
 		return nil
 	}
-	if order = order[i:]; order[0].FailOnDown {
+	if order = order[i:]; order[0].OnDown == ondown.Fail {
 		order = order[:1]
 	}
 	for _, o := range order {

@@ -14,6 +14,7 @@ import (
 	"github.com/edgecache/edgecache/internal/model/ask"
 	"github.com/edgecache/edgecache/internal/model/confine"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
+	"github.com/edgecache/edgecache/internal/model/ondown"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -29,15 +30,16 @@ type Inherited struct {
 	Shape      string   // changes when the records do, because the parent reads another registry
 	Of         []string `json:",omitempty"`
 	// Within has lists of patterns. The registry covers the names that match one of each.
-	Within     [][]string `json:",omitempty"`
-	Aside      bool       `json:",omitempty"` // it is a part of a merge that the leaf may not read, so lookups must name it
-	Lists      bool       `json:",omitempty"`
-	FoldCase   bool       `json:",omitempty"`
-	AnyKey     bool       `json:",omitempty"`
-	FailOnDown bool       `json:",omitempty"`
-	WarmAll    bool       `json:",omitempty"`
-	WarmUpTo   int        `json:",omitempty"`
-	Warm       []string   `json:",omitempty"`
+	Within     [][]string    `json:",omitempty"`
+	Aside      bool          `json:",omitempty"` // it is a part of a merge that the leaf may not read, so lookups must name it
+	Lists      bool          `json:",omitempty"`
+	FoldCase   bool          `json:",omitempty"`
+	AnyKey     bool          `json:",omitempty"`
+	OnDown     ondown.Policy `json:",omitempty"`
+	FailOnDown bool          `json:",omitempty"` // all that release 0.9 has of OnDown
+	WarmAll    bool          `json:",omitempty"`
+	WarmUpTo   int           `json:",omitempty"`
+	Warm       []string      `json:",omitempty"`
 	Timeout    time.Duration
 	Retries    int
 	Overrides  Overrides
@@ -58,7 +60,10 @@ func (in Inherited) Registry() Registry {
 	source := &parentSource{Inherited: in}
 	r := Registry{Name: in.Name, Type: in.Type, Kind: in.Kind, Of: in.Of, Shape: in.Shape, parentSource: source, Watch: true, WarmWatched: in.Kind != registry.KindResponse,
 		WarmAll: in.WarmAll, WarmUpTo: in.WarmUpTo, Warm: in.Warm,
-		Timeout: in.Timeout, Retries: in.Retries, FailOnDown: in.FailOnDown, Overrides: in.Overrides}
+		Timeout: in.Timeout, Retries: in.Retries, OnDown: in.OnDown, Overrides: in.Overrides}
+	if in.FailOnDown {
+		r.OnDown = ondown.Fail
+	}
 	if len(in.Of) == 0 {
 		r.Source = source
 	}
@@ -130,7 +135,8 @@ func (c *Cache) Bequeath(reads *registry.Reads) []Inherited {
 			continue
 		}
 		in := Inherited{Name: u.Name, Type: u.Type, Kind: u.Kind, Shape: u.shapeForLeaves(), Of: u.Of, Lists: u.can.List,
-			FoldCase: u.can.FoldCase, AnyKey: u.can.AnyKey, FailOnDown: u.FailOnDown, Timeout: u.Timeout, Retries: u.Retries, Overrides: u.Overrides}
+			FoldCase: u.can.FoldCase, AnyKey: u.can.AnyKey, OnDown: u.OnDown, FailOnDown: u.OnDown == ondown.Fail,
+			Timeout: u.Timeout, Retries: u.Retries, Overrides: u.Overrides}
 		within := [][]string{u.Services}
 		if u.parentSource != nil {
 			within, in.Aside = append(slices.Clone(u.parentSource.Within), u.Services), u.parentSource.Aside

@@ -9,6 +9,7 @@ import (
 	"github.com/edgecache/edgecache/cache/internal/health"
 	"github.com/edgecache/edgecache/internal/base/silence"
 	"github.com/edgecache/edgecache/internal/model/ask"
+	"github.com/edgecache/edgecache/internal/model/ondown"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -198,7 +199,7 @@ func (u *upstream) forOtherNodes(e *entry) *entry {
 // goesOnAfter reports whether a lookup asks another registry of the same kind when u is down.
 func (us *upstreams) goesOnAfter(u *upstream) bool {
 	at := slices.Index(us.order, u)
-	if at < 0 || u.FailOnDown || u.Kind == registry.KindResponse {
+	if at < 0 || u.OnDown == ondown.Fail || u.Kind == registry.KindResponse {
 		return false
 	}
 	return slices.ContainsFunc(us.order[at+1:], func(next *upstream) bool { return next.Kind == u.Kind })

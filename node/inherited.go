@@ -121,7 +121,7 @@ func (h *inheritedConfig) places(o nacos.Options) *nacos.Places {
 		if in.Kind.Closed() {
 			continue
 		}
-		place := nacos.Place{Registry: in.Name, Kind: in.Kind, Namespace: o.Namespace, Group: o.Group, FailOnDown: in.FailOnDown}
+		place := nacos.Place{Registry: in.Name, Kind: in.Kind, Namespace: o.Namespace, Group: o.Group, OnDown: in.Registry().OnDown}
 		if i := slices.IndexFunc(h.Nacoses, func(p nacos.Place) bool { return p.Registry == in.Name }); i >= 0 {
 			place = h.Nacoses[i]
 		}

@@ -7,6 +7,7 @@ import (
 
 	httpnacos "github.com/edgecache/edgecache/http/nacos"
 	"github.com/edgecache/edgecache/http/nacos/kept"
+	"github.com/edgecache/edgecache/internal/model/ondown"
 	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/nacos"
@@ -80,7 +81,7 @@ func placesOf(c *config.Config) (places []httpnacos.Place) {
 		if r.Kind.Closed() {
 			continue
 		}
-		place := httpnacos.Place{Registry: r.Name, Kind: r.Kind, Namespace: c.Nacos.Namespace, Group: c.Nacos.Group, FailOnDown: r.OnDown == "fail"}
+		place := httpnacos.Place{Registry: r.Name, Kind: r.Kind, Namespace: c.Nacos.Namespace, Group: c.Nacos.Group, OnDown: ondown.Policy(r.OnDown)}
 		if o, ok := r.Options.(*nacos.Options); ok {
 			place.Namespace, place.Group, place.Nacos = o.Namespace, cmp.Or(o.Group, httpnacos.AllGroups), true
 		}

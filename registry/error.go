@@ -86,7 +86,7 @@ type Outcome struct {
 	Registry string
 	Outcome  string // "found", "absent" or "down"
 	Err      error  // of "down"
-	Listed   bool   // of "down": its last list, or its option warm, has the name
+	Listed   bool   // of "down": the node knows that it has the name, by a record, its last list or its option warm
 }
 
 // A LookupError is the failure of a lookup: Err is one of the sentinels above.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgecache/edgecache/internal/model/ondown"
 	"github.com/edgecache/edgecache/internal/model/paging"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -33,12 +34,12 @@ type Places struct {
 
 // A Place says where clients find a registry.
 type Place struct {
-	Registry   string
-	Kind       registry.Kind
-	Namespace  string
-	Group      string // only services have one
-	Nacos      bool   // its documents are Nacos's own
-	FailOnDown bool
+	Registry  string
+	Kind      registry.Kind
+	Namespace string
+	Group     string // only services have one
+	Nacos     bool   // its documents are Nacos's own
+	OnDown    ondown.Policy
 }
 
 // serves reports whether the registry has the names of a namespace and a group, and with
@@ -56,9 +57,9 @@ func (r *Place) serves(kind registry.Kind, namespace, group string) (prefix stri
 
 // A source is where to look for the names of a namespace and a group.
 type source struct {
-	registry   string // "": all of the kind
-	prefix     string // of its names
-	failOnDown bool
+	registry string // "": all of the kind
+	prefix   string // of its names
+	onDown   ondown.Policy
 }
 
 // sources returns where to look, in order. It refuses what no registry covers,
@@ -70,7 +71,7 @@ func (p *Places) sources(kind registry.Kind, namespace, group string) ([]source,
 	for _, r := range p.Registries {
 		prefix, ok := r.serves(kind, namespace, group)
 		if ok {
-			out = append(out, source{r.Registry, prefix, r.FailOnDown})
+			out = append(out, source{r.Registry, prefix, r.OnDown})
 		}
 		if r.Kind == kind && (!ok || prefix != "") {
 			all = false
@@ -127,13 +128,21 @@ func (c *call) find(kind registry.Kind, namespace, group, name string, sel regis
 		case errors.Is(err, registry.ErrDenied):
 			return nil, absent
 		case errors.Is(err, registry.ErrNotFound), errors.Is(err, registry.ErrNoRegistry): // the token's rules hide the registry
-		case s.failOnDown || errors.Is(err, registry.ErrFilterFailed):
+		case s.onDown.Ends(outcomeOf(err)) || errors.Is(err, registry.ErrFilterFailed):
 			return nil, err
 		default:
 			failed = cmp.Or(failed, err)
 		}
 	}
 	return nil, cmp.Or(failed, absent)
+}
+
+// outcomeOf returns what the one registry of a failed lookup has contributed.
+func outcomeOf(err error) registry.Outcome {
+	if failed, ok := errors.AsType[*registry.LookupError](err); ok && len(failed.Registries) > 0 {
+		return failed.Registries[0]
+	}
+	return registry.Outcome{}
 }
 
 // unlisted reports whether the last complete list of each Nacos lacks a service, and all

@@ -6,6 +6,7 @@ import (
 
 	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/http/nacos"
+	"github.com/edgecache/edgecache/internal/model/ondown"
 	"github.com/edgecache/edgecache/registry"
 	"github.com/edgecache/edgecache/registry/registrytest"
 )
@@ -55,7 +56,7 @@ func TestARegistryThatIsDownProvesNoAbsence(t *testing.T) {
 		t.Errorf("the list is %s", body)
 	}
 	strict := threePlaces()
-	strict[0].FailOnDown = true
+	strict[0].OnDown = ondown.Fail
 	n.Move(&nacos.Places{Registries: strict})
 	c.queries("db", "QueryServiceResponse 502")
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/edgecache/edgecache/internal/base/textfile"
 	"github.com/edgecache/edgecache/internal/base/units"
 	"github.com/edgecache/edgecache/internal/model/consulkv"
+	"github.com/edgecache/edgecache/internal/model/ondown"
 	"github.com/edgecache/edgecache/internal/netio/outbound"
 	"github.com/edgecache/edgecache/mirror"
 	"github.com/edgecache/edgecache/registry"
@@ -60,7 +61,7 @@ func defaultRegistry(name string, t registryType, kind registry.Kind) Registry {
 	r := Registry{
 		Type: name, Kind: cmp.Or(kind, registry.KindService),
 		Services: registry.Strings{"*"}, Ask: "{name}", Warm: registry.Strings{"auto"}, WarmRate: cache.DefaultWarmRate,
-		Watch: true, Timeout: 2 * time.Second, Retries: 2, Rate: 200, OnDown: "next", Documents: true,
+		Watch: true, Timeout: 2 * time.Second, Retries: 2, Rate: 200, OnDown: "auto", Documents: true,
 		Options: t.options(),
 	}
 	if len(t.kinds) > 0 && kind == "" {
@@ -156,8 +157,8 @@ func (r *Registry) Validate() error {
 	if r.Rate < 0 {
 		bad("rate: %v is negative", r.Rate)
 	}
-	if r.OnDown != "next" && r.OnDown != "fail" {
-		bad("on_down: %q: next or fail expected", r.OnDown)
+	if r.OnDown != "auto" && r.OnDown != "next" && r.OnDown != "fail" {
+		bad("on_down: %q: auto, next or fail expected", r.OnDown)
 	}
 	return errors.Join(errs...)
 }
@@ -211,7 +212,7 @@ func (r *Registry) CacheOptions() cache.Registry {
 	reg := cache.Registry{
 		Name: r.Name, Type: r.Type, Kind: r.Kind, Services: r.Services, Ask: r.Ask, Shape: r.Shape(), FormerShape: r.FormerShape(),
 		Watch: r.Watch, Timeout: r.Timeout, HardTimeout: r.HardTimeout, Retries: r.Retries, Rate: float64(r.Rate), WarmRate: float64(r.WarmRate),
-		FailOnDown: r.OnDown == "fail", Overrides: r.Overrides, Plugin: r.Type == "wasm",
+		OnDown: ondown.Policy(r.OnDown), Overrides: r.Overrides, Plugin: r.Type == "wasm",
 	}
 	switch r.warmMode() {
 	case "all":
