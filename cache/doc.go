@@ -174,7 +174,6 @@
 //	upstream_watch.go      how it is watched or polled
 //	upstream_warm.go       which names it keeps without a client
 //	upstream_mirror.go     what differs for a mirror
-//	upstream_former.go     whether its stored records are of another configuration
 //	upstream_login.go      ends the records that only its former login could read
 //	upstream_leaf.go       what a leaf inherits of it and may see
 //

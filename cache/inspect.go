@@ -379,25 +379,39 @@ func summaryOf(rec *registry.Record) *registry.RecordSummary {
 	return s
 }
 
-// Sample returns up to n of the records in memory whose keys are wanted, sorted by
-// name. They do not count as used. The cache holds no records of a merge, so those of
-// its parts stand for them. It returns no response of a mirror.
-func (c *Cache) Sample(n int, wanted func(registry.Key) bool) (records []*registry.Record) {
+// Sample returns up to n wanted keys of the records in memory, sorted. They do not count as used. A merge
+// has the names that its parts have. Sample returns no key of a mirror.
+func (c *Cache) Sample(n int, wanted func(registry.Key) bool) (keys []registry.Key) {
 	us := c.ups.Load()
 	merges := slices.DeleteFunc(slices.Clone(us.all), func(u *upstream) bool { return !u.merges() })
 	for e := range c.mem.all() {
-		if len(records) == n {
+		if len(keys) >= n {
 			break
 		}
-		merged := func(m *upstream) bool {
-			return m.has(us.byName[e.key.Registry]) && wanted(registry.Key{Registry: m.Name, Name: e.key.Name})
+		if e.rec == nil || e.rec.Kind == registry.KindResponse {
+			continue
 		}
-		if e.rec != nil && e.rec.Kind != registry.KindResponse && (wanted(e.key) || slices.ContainsFunc(merges, merged)) {
-			records = append(records, e.rec)
+		if wanted(e.key) {
+			keys = append(keys, e.key)
+			continue
+		}
+		for _, m := range merges {
+			if key := (registry.Key{Registry: m.Name, Name: e.key.Name}); m.has(us.byName[e.key.Registry]) && wanted(key) {
+				keys = append(keys, key)
+				break
+			}
 		}
 	}
-	slices.SortFunc(records, func(a, b *registry.Record) int { return compareKeys(a.Key, b.Key) })
-	return records
+	slices.SortFunc(keys, compareKeys)
+	return slices.Compact(keys)
+}
+
+// LocalName returns the name under which lookups find what a registry calls asked. ok is false if no lookup does.
+func (c *Cache) LocalName(registryName, asked string) (name string, ok bool) {
+	if u := c.ups.Load().byName[registryName]; u != nil {
+		return u.localName(asked)
+	}
+	return "", false
 }
 
 // AwaitTurn waits until the rate of a registry allows a call that the cache does not

@@ -1387,7 +1387,7 @@ paths:
       tags: [change]
       operationId: deployPlugin
       summary: Roll an uploaded module out to all members
-      description: The members stage and try the version. Then they switch one by one, and go back if failures rise.
+      description: The members stage and try the version. Then they switch one by one, and go back if answers are lost or failures rise.
       security: [{}, {token: [admin]}]
       parameters: [*managed_name]
       requestBody:
@@ -3811,6 +3811,18 @@ components:
         requests: {type: integer, description: Sampled requests that were compared.}
         calls: {type: array, items: {type: string, enum: [list, watch]}, description: Further calls of an adapter that were compared.}
         differing: {type: integer}
+        fields:
+          type: array
+          description: In how many answers each field differs.
+          items:
+            type: object
+            required: [field, changed, of]
+            additionalProperties: false
+            properties:
+              field: {type: string, description: "Such as health, tags or instances."}
+              changed: {type: integer}
+              of: {type: integer}
+              example: {type: string}
         refusal: {type: string, description: Why the version must not take over.}
         fault: {type: string, description: "The refusal, if no max_loss would lift it."}
         warnings: {type: array, items: {type: string}, description: "The worst loss of each plugin, also below the limit. For people."}

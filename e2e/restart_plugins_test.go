@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	"github.com/edgecache/edgecache/internal/testkit"
-	"github.com/edgecache/edgecache/plugins/guest"
 )
 
 const depotScript = `/* edgecache {name: depot, kind: adapter} */
@@ -143,16 +142,10 @@ func TestARollingRestartStopsAtAPluginThatLosesTheServices(t *testing.T) {
 	if fault := first.reportsLoss("depot", false); !strings.Contains(fault, "critical") {
 		t.Errorf("the fault does not name the cause: %s", fault)
 	}
-	first.givesApps(1)
 	first.Kill()
 	d.restart(first, findsNothing)
 	first.reportsLoss("depot", false)
-	first.givesApps(1)
-
-	d.names.Store("[]") // nobody gets the services now
-	first.reportsLoss("depot", true)
-	d.names.Store(appNames)
-	first.reportsLoss("depot", false)
+	all[1].givesApps(1)
 
 	d.restart(first, appSettings{"app-", "passing", "shoq"})
 	first.reportsLoss("tenant", false)
@@ -171,92 +164,52 @@ func TestARollingRestartStopsAtAPluginThatLosesTheServices(t *testing.T) {
 
 	runsRemedy(t, fault)
 	first.reportsLoss("", true)
-	first.stop() // so the next member must have the acceptance on its own disk
-	all[2].stop()
-	all[1].Kill()
-	d.restart(all[1], findsNothing)
-	all[1].givesApps(0)
+	d.restart(all[1], findsNothing) // it finds that version accepted
 	all[1].reportsLoss("", true)
+	all[1].givesApps(0)
 }
 
-func TestANodeWithoutAWitnessKeepsItsRecordsAndIsReady(t *testing.T) {
-	t.Parallel()
-	d := newAppRegistry(t)
-	n := d.startAlone()
-
-	d.names.Store("")
-	d.restart(n, appSettings{"apps-", "passing", "shop"})
-	n.givesApps(1)
-	n.reportsLoss("", true)
-	d.names.Store(appNames)
-	fault := n.reportsLoss("depot", true)
-	n.givesApps(1)
-
-	runsRemedy(t, fault)
-	n.reportsLoss("", true)
-	n.givesApps(0)
-}
-
-func TestAnAdapterThatIsReloadedInAnOutageIsJudgedAfterIt(t *testing.T) {
-	t.Parallel()
-	d := newAppRegistry(t)
-	n := d.startAlone()
-
-	d.names.Store("")
-	d.configure(n.Node, appSettings{"apps-", "passing", "shop"})
-	if a := n.ask(http.MethodPost, "/v1/config/reload", ""); a.status >= http.StatusMultipleChoices {
-		t.Fatalf("the reload has the status %d", a.status)
-	}
-	n.givesApps(1)
-	d.names.Store(appNames)
-	fault := n.reportsLoss("depot", true)
-	n.givesApps(1)
-
-	runsRemedy(t, fault)
-	n.givesApps(0)
-}
-
-func TestAMemberWithAnEmptyDiskStoresNoUselessRecordsOnTrial(t *testing.T) {
+func TestARestartedMemberFollowsARegistryThatHasLostServicesMeanwhile(t *testing.T) {
 	testkit.WithoutRace(t) // each node compiles two engines
 	t.Parallel()
 	d := newAppRegistry(t)
-	names := []string{"app-a", "app-b"}
-	for i := range guest.TrialNames + 20 { // more than a witness tells of
-		names = append(names, fmt.Sprint("app-", i))
-	}
-	listed := `["` + strings.Join(names, `","`) + `"]`
-	d.names.Store(listed)
 	all := startNodes(t, 2, d.sections(goodSettings))
 	for _, n := range all {
 		n.reportsLoss("", true)
 		n.givesApps(1)
 	}
-	first, critical := all[0], appSettings{"app-", "critical", "shop"}
-	givesNoEmptyAnswer := func() {
-		t.Helper()
-		for _, name := range names {
-			if a := first.ask(http.MethodGet, "/v1/services/"+name+"?tenant=shop", ""); a.status == http.StatusOK && len(a.Instances) == 0 {
-				t.Fatalf("%s: %s", name, a)
-			}
+	for i, n := range all {
+		n.stop()
+		if i == 0 {
+			d.names.Store(`["app-c"]`)
 		}
+		d.restart(n, appSettings{"app", "passing", "shop"})
+		n.reportsLoss("", true)
+		n.givesApps(0)
 	}
+}
 
-	first.stop()
-	if err := os.RemoveAll(filepath.Join(first.Dir, "data")); err != nil {
-		t.Fatal(err)
-	}
-	d.restart(first, critical)
-	first.reportsLoss("depot", false)
-	givesNoEmptyAnswer()
+func TestANodeThatIsAloneTakesItsFilesAsTheyAre(t *testing.T) {
+	t.Parallel()
+	d := newAppRegistry(t)
+	n := d.startAlone()
+	d.restart(n, appSettings{"apps-", "passing", "shop"})
+	n.givesApps(0)
+	n.reportsLoss("", true)
+}
 
-	runsRemedy(t, first.reportsLoss("depot", false))
-	for _, name := range names {
-		first.awaits(name+" has come", "/v1/services/"+name+"?tenant=shop", func(a *answer) bool { return a.status == http.StatusOK })
+func TestAnAdapterThatIsReloadedInAnOutageFollowsTheRegistryAfterIt(t *testing.T) {
+	t.Parallel()
+	d := newAppRegistry(t)
+	n := d.startAlone()
+
+	d.names.Store("")
+	d.configure(n.Node, appSettings{"app", "passing", "shop"})
+	if a := n.ask(http.MethodPost, "/v1/config/reload", ""); a.status >= http.StatusMultipleChoices {
+		t.Fatalf("the reload has the status %d", a.status)
 	}
-	testkit.Eventually(t, "nothing is held back", func() error {
-		if faults := strings.Join(first.ask(http.MethodGet, "/v1/status", "").Degraded, "\n"); strings.Contains(faults, "the plugin has changed") {
-			return errors.New(faults)
-		}
-		return nil
-	})
+	n.givesApps(1)
+	d.names.Store(`["app-c"]`)
+	n.givesApps(0)
+	n.reportsLoss("", true)
 }

@@ -124,7 +124,7 @@ registries: [{name: echo, type: wasm, plugin: %q, managed: true, config: {url: %
 	lookUpUntil(t, all[1], all[2])
 	stopFirst := lookUpUntil(t, all[0])
 
-	plugin(all[0], 0, "2 names, list, watch", "deploy", "echo", adapter2, "--yes", "--observe", "200ms")
+	plugin(all[0], 0, "requests, list, watch", "deploy", "echo", adapter2, "--yes", "--observe", "200ms")
 	all[1].runs(3, "echo", adapterHash, "deploy")
 	plugin(all[1], 1, " fails on edge-1, edge-2, edge-3", "deploy", "f", panics, "--yes")
 	plugin(all[1], 1, "the last: trap for ", "deploy", "f", panics, "--yes", "--force", "--observe", "1h")

@@ -284,7 +284,7 @@ func (g *mirrorGuest) Judge(name string) error {
 	if registry.Deniers(s.reader.filters(), registry.Key{Registry: in, Name: name}) == nil {
 		return nil
 	}
-	judge := registry.Answerer{Engine: &g.control.names, Filters: s.reader.answerer.Filters}
+	judge := registry.Answerer{Engine: &g.control.names, Filters: s.reader.answerer.Filters, Found: s.reader.answerer.Found}
 	j := judgedNames.Get().(*judgedName)
 	j.query = registry.Query{Registry: in, Name: name}
 	err := judge.Answer(s.base, &j.query, g, &j.verdict)

@@ -1,6 +1,8 @@
 package http
 
 import (
+	"context"
+
 	"github.com/edgecache/edgecache/http/internal/expr"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -15,6 +17,17 @@ type judgement struct {
 // judgement returns x as one request evaluates it, for one name after another.
 func (s *Server) judgement(x *expr.Expr, c *conn) judgement {
 	return judgement{meter: meter{turns: s.turns, conn: c, limit: s.timeout}, filter: x}
+}
+
+// Expr compiles the text of the parameter filter for one goroutine outside a request, such as that of a plugin's trial.
+func (s *Server) Expr(ctx context.Context, text string) (registry.Expr, error) {
+	x, err := s.exprs.Get(text)
+	if err != nil {
+		return nil, err
+	}
+	j := s.judgement(x, nil)
+	j.begin(ctx)
+	return &j, nil
 }
 
 // Match implements [registry.Expr].

@@ -9,7 +9,6 @@ import (
 	"github.com/edgecache/edgecache/http/nacos"
 	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/plugins"
-	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
@@ -92,14 +91,12 @@ func (n *Node) preparePlugins(ctx context.Context, c *change, next *config.Confi
 	if err != nil {
 		return nil, err
 	}
-	var adapters []adapter.Options
-	for _, r := range next.Registries {
-		if r.Type == "wasm" && c.opens(&r) {
-			adapters = append(adapters, wasmOptions(&r, parts{}))
-		}
-	}
 	if err = checkHandlers(next, plan.Handlers()); err == nil && c.try {
-		err = plan.Try(ctx, adapters, n.cache)
+		adapters := adaptersOf(next, c.opens)
+		var found []guest.Comparison
+		if found, err = n.try(ctx, plan, next, adapters); err == nil {
+			err = plan.Judge(found, adapters)
+		}
 	}
 	if err == nil && c.via == viaReload && c.only.kind == guest.KindAdapter {
 		err = plan.ReloadAdapter(c.only.name)

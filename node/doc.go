@@ -45,6 +45,6 @@
 //   - status*.go have the status and the faults, and metrics*.go all metrics.
 //   - check.go makes a node that never opens, for the commands check and doctor.
 //   - Package acme gets the certificates of domains, and package tokens rotates tokens on all members.
-//   - Package restart judges the plugins that have changed since the last start, and restart.go connects it.
+//   - Package trial compares the versions of plugins, for a deploy, a reload and a restart, and trial.go connects it.
 //   - Package history keeps the former records of services, and package freeze makes all nodes serve those.
 package node

@@ -27,8 +27,8 @@ import (
 	"github.com/edgecache/edgecache/mirror/server"
 	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/node/freeze"
-	"github.com/edgecache/edgecache/node/restart"
 	"github.com/edgecache/edgecache/node/tokens"
+	"github.com/edgecache/edgecache/node/trial"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/plugins/rollout"
@@ -111,7 +111,8 @@ type Node struct {
 	rotations  *tokens.Keeper
 	copiesWait copiesWait
 
-	restart      *restart.Keeper
+	trials       *trial.Trials
+	restart      *trial.Start // nil: the node is no member
 	rollouts     *rollout.Member
 	managed      atomic.Pointer[map[string]managedPlugin] // by name; changes under reloading
 	deployedUp   *deployed.Leaf                           // nil: the node has no parent
@@ -216,13 +217,13 @@ func (n *Node) newEngine(cfg *config.Config) error {
 	n.needs.waived.Store(&cfg.Leaves.OptionalFilters)
 	if n.gossip, err = n.newGossip(cfg); err == nil {
 		n.newFreezes(cfg)
-		n.loadRestart(opened, regs)
-		n.cache, err = cache.New(n.cacheOptions(cfg, n.restart.Guard(regs)))
+		n.cache, err = cache.New(n.cacheOptions(cfg, regs))
 	}
 	if err != nil {
 		return errors.Join(err, opened.close(nil)) // once there is a cache, it closes them
 	}
 	n.setSources(opened)
+	n.newTrials()
 	n.openFreezes()
 	n.closers = append(n.closers, n.cache.Close)
 	n.onClose(n.endAudit)
@@ -311,8 +312,7 @@ func (n *Node) Open() error {
 	n.openLeaf()
 	n.rollouts.Follow()
 	n.startFeeds(n.topics)
-	n.restart.Open(n.cache)
-	n.onClose(n.restart.Close)
+	n.openTrials()
 	if n.verifier != nil {
 		n.verifier.Open()
 	}

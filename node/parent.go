@@ -75,7 +75,7 @@ func (n *Node) answerMember(ctx context.Context, from uint64, request []byte) []
 	if answer := n.answerPluginLog(request); answer != nil {
 		return answer
 	}
-	if answer := n.restart.Answer(request); answer != nil {
+	if answer := n.restart.Answer(ctx, request); answer != nil {
 		return answer
 	}
 	return n.rollouts.Serve(ctx, from, request)

@@ -189,7 +189,7 @@ func (n *Node) registries(cfg *config.Config, opened sources) (regs []cache.Regi
 // useSources gives the cache of a node without a parent the registries of a configuration.
 // If it fails, the caller still owns the new sources. The caller holds n.reloading.
 func (n *Node) useSources(cfg *config.Config, opened sources) error {
-	if err := n.useRegistries(n.restart.Guard(n.registries(cfg, opened)), cfg.Cache, n.inheritedOf(cfg)); err != nil {
+	if err := n.useRegistries(n.registries(cfg, opened), cfg.Cache, n.inheritedOf(cfg)); err != nil {
 		return err
 	}
 	n.setSources(opened)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/edgecache/edgecache/internal/model/loss"
 	"github.com/edgecache/edgecache/node/config"
-	"github.com/edgecache/edgecache/plugins/adapter"
 	"github.com/edgecache/edgecache/plugins/guest"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -23,13 +22,11 @@ func (r *clusterReload) try(ctx context.Context, cfg *config.Config) (*registry.
 		return nil, r.conceal("a filter or a handler does not start", err)
 	}
 	defer plan.Abandon()
-	var adapters []adapter.Options
-	for _, entry := range cfg.Registries {
-		if entry.Type == "wasm" {
-			adapters = append(adapters, wasmOptions(&entry, parts{}))
-		}
+	adapters := adaptersOf(cfg, func(*config.Registry) bool { return true })
+	found, err := n.try(ctx, plan, cfg, adapters)
+	if err != nil {
+		return nil, r.conceal("an adapter does not load", err)
 	}
-	found := plan.Compare(ctx, adapters, n.cache)
 	if len(found) == 0 || ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -43,6 +40,10 @@ func (r *clusterReload) try(ctx context.Context, cfg *config.Config) (*registry.
 		whole.Unanswered = whole.Unanswered || t.Unanswered
 		if total, loses := loss.Warning(t.Losses); total != "" {
 			totals, whole.Warnings = append(totals, c.Name+": "+total), append(whole.Warnings, c.Name+": "+loses)
+		}
+		for _, f := range t.Fields {
+			f.Field = c.Name + ": " + f.Field
+			whole.Fields = append(whole.Fields, f)
 		}
 		for _, notice := range t.Notices {
 			whole.Notices = append(whole.Notices, c.Name+": "+notice)
@@ -67,9 +68,13 @@ func (r *clusterReload) try(ctx context.Context, cfg *config.Config) (*registry.
 }
 
 // withoutAnswers leaves out the differences that quote a plugin's answers or errors, which may quote
-// its settings. Those of access have only a path and two statuses. Of the losses, it leaves the totals.
+// its settings. Those of access have only a path and two statuses. Of the losses and fields, it leaves the totals.
 func withoutAnswers(t registry.PluginTrial, totals []string) *registry.PluginTrial {
 	t.Warnings, t.Notices = totals, nil
+	t.Fields = slices.Clone(t.Fields)
+	for i := range t.Fields {
+		t.Fields[i].Example = ""
+	}
 	t.Differences = slices.DeleteFunc(slices.Clone(t.Differences), func(d registry.PluginDifference) bool {
 		return d.Change != string(guest.ChangeAdmits) && d.Change != string(guest.ChangeRefuses)
 	})

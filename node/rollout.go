@@ -11,7 +11,9 @@ import (
 
 	"github.com/edgecache/edgecache/fleet/deployed"
 	"github.com/edgecache/edgecache/http/audit"
+	"github.com/edgecache/edgecache/internal/model/loss"
 	"github.com/edgecache/edgecache/node/config"
+	"github.com/edgecache/edgecache/node/trial"
 	"github.com/edgecache/edgecache/plugins"
 	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
@@ -204,24 +206,48 @@ func (h rolloutHost) Stage(ctx context.Context, name, module string, try bool) (
 	if err != nil {
 		return staged, err
 	}
-	var held guest.Held
-	if try {
-		held = h.cache
-	}
 	var back *guest.Source
 	if module != "" { // a return to the file must stay possible if the deployed version's files are damaged
 		back = new(h.withDeployed(h.config).ManagedSources()[name])
 	}
-	var c guest.Comparison
+	setup := *h.trials.Running()
+	var m *guest.Module
 	if f, r := next.ManagedPlugin(name); f != nil {
-		c, err = h.plugins.StageFilter(ctx, *f, back, held)
+		m, err = h.plugins.StageFilter(*f, back)
+		setup = setup.WithModule(guest.KindFilter, name, m)
 	} else {
-		c, err = h.plugins.StageAdapter(ctx, wasmOptions(r, parts{}), back, held)
+		m, err = h.plugins.StageAdapter(wasmOptions(r, parts{}), back)
+		setup = setup.WithModule(guest.KindAdapter, name, m)
 	}
-	if staged.Version = c.New; try && err == nil {
-		staged.Trial = c.Report()
+	if m != nil {
+		staged.Version = m.Version()
 	}
-	return staged, err
+	if !try || err != nil {
+		return staged, err
+	}
+	var c guest.Comparison // stays empty if this version runs already
+	if found := h.trials.Try(ctx, &setup); len(found) > 0 {
+		c = found[0]
+		c.ExpectSamePlugin()
+	}
+	staged.Trial = c.Report()
+	return staged, nil
+}
+
+// Comparison implements [rollout.Host].
+func (h rolloutHost) Comparison() rollout.Comparison {
+	former := h.trials.Running()
+	return func(ctx context.Context, limit loss.Limit, tell func(rollout.Finding)) {
+		h.trials.Observe(ctx, former, limit, func(f trial.Finding) {
+			told := rollout.Finding{Doubted: f.Doubted}
+			if l := f.Loss; l.Lost > 0 {
+				// The examples may quote settings, which other members must not learn.
+				told.Loses = fmt.Sprintf("the new version of %s has lost %d of %d %s that the former one answers (its log says which)", f.Plugin, l.Lost, l.Of, l.What)
+				h.log.Warn("plugins: the new version loses answers while it is observed", "plugin", f.Plugin, "loss", limit.Exceeded([]registry.PluginLoss{l}))
+			}
+			tell(told)
+		})
+	}
 }
 
 // Recheck implements [rollout.Host].

@@ -30,10 +30,14 @@ func (n *Node) newDNS(cfg *config.Config) (*dns.Server, error) {
 		return nil, nil //nolint:nilnil // there is none
 	}
 	o.Datacenters, o.Timeout, o.Zone, o.Logger = n.datacenters.current.Load, cfg.HTTP.Timeout, n.server.ZoneOf, n.log
-	o.Answerer = &registry.Answerer{Engine: n.cache, Filters: n.filters}
+	o.Answerer = n.answerer()
 	o.Read = func(client netip.Addr, service registry.Key) { n.server.Read("dns", client, service) }
 	o.Traffic = n.traffic
 	return dns.New(o)
+}
+
+func (n *Node) answerer() *registry.Answerer {
+	return &registry.Answerer{Engine: n.cache, Filters: n.filters, Found: n.trials.Note}
 }
 
 func (n *Node) cacheOptions(cfg *config.Config, regs []cache.Registry) cache.Options {
@@ -72,7 +76,7 @@ type leaseLeaf = lease.Leaf
 // deps returns the functions of the node that the server calls.
 func (n *Node) deps() httpd.Deps {
 	d := httpd.Deps{
-		Answerer: &registry.Answerer{Engine: n.cache, Filters: n.filters},
+		Answerer: n.answerer(),
 		Control:  n.cache,
 		Node:     n.options.Name, Version: n.version, Zone: n.options.Zone, Durable: n.disk != nil,
 		RegistryNames: func() []string { return *n.names.Load() },

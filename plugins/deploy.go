@@ -11,30 +11,47 @@ import (
 	"github.com/edgecache/edgecache/registry"
 )
 
-// StageFilter loads and starts the version of a running filter that some options stand
-// for, and closes it again. Unless held is nil, it compares the two. back is where the
-// running version would be loaded from if the new one fails; nil: there is no way back to it.
-func (h *Host) StageFilter(ctx context.Context, o filter.Options, back *guest.Source, held guest.Held) (guest.Comparison, error) {
-	return h.stage(guest.Source{Kind: guest.KindFilter, Name: o.Name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256}, back,
-		func(m *guest.Module) (guest.Comparison, error) { return h.filters.Stage(ctx, o, m, held) })
+// StageFilter loads and starts the version of a running filter that some options stand for, closes
+// it again, and returns its module. back is where the running version would be loaded from if the new
+// one fails; nil: there is no way back to it.
+func (h *Host) StageFilter(o filter.Options, back *guest.Source) (*guest.Module, error) {
+	next := guest.Source{Kind: guest.KindFilter, Name: o.Name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256}
+	return h.stage(next, back, func(m *guest.Module) error {
+		changes, err := h.filters.PrepareAs(o, m)
+		if err == nil {
+			changes.Abandon()
+		}
+		return err
+	})
 }
 
 // StageAdapter is [Host.StageFilter] for an adapter.
-func (h *Host) StageAdapter(ctx context.Context, o adapter.Options, back *guest.Source, held guest.Held) (guest.Comparison, error) {
-	return h.stage(guest.Source{Kind: guest.KindAdapter, Name: o.Name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256}, back,
-		func(m *guest.Module) (guest.Comparison, error) { return h.adapters.Stage(ctx, o, m, held) })
+func (h *Host) StageAdapter(o adapter.Options, back *guest.Source) (*guest.Module, error) {
+	next := guest.Source{Kind: guest.KindAdapter, Name: o.Name, Plugin: o.Plugin, Manifest: o.Manifest, SHA256: o.SHA256}
+	return h.stage(next, back, func(m *guest.Module) error {
+		if h.adapters.Module(o.Name) == nil {
+			return registry.ErrNotFound
+		}
+		o.Loaded = m
+		p, err := h.adapters.Probe(o)
+		if err == nil {
+			p.Close()
+		}
+		return err
+	})
 }
 
-func (h *Host) stage(next guest.Source, back *guest.Source, try func(*guest.Module) (guest.Comparison, error)) (c guest.Comparison, err error) {
+// stage also returns the module if it loads, and does not start.
+func (h *Host) stage(next guest.Source, back *guest.Source, start func(*guest.Module) error) (*guest.Module, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	defer h.prune()
 	m, err := h.cache.Load(next.Plugin, next.Manifest, next.SHA256)
 	if err != nil {
-		return c, err
+		return nil, err
 	}
 	if err := m.CheckKind(next.Kind); err != nil && EntryKind(m.Manifest.Kind) != next.Kind {
-		return c, err
+		return nil, err
 	}
 	keys := []string{m.Key()}
 	if back != nil {
@@ -43,16 +60,12 @@ func (h *Host) stage(next guest.Source, back *guest.Source, try func(*guest.Modu
 			err = fmt.Errorf("%s has changed since it was loaded", old.Path)
 		}
 		if err != nil {
-			return c, fmt.Errorf("a deploy needs the files of the running version as its way back: %w; put the former files back, and deploy again", err)
+			return nil, fmt.Errorf("a deploy needs the files of the running version as its way back: %w; put the former files back, and deploy again", err)
 		}
 		keys = append(keys, old.Key())
 	}
 	h.staged[next.Name] = keys
-	c, err = try(m)
-	if c.New = m.Version(); err == nil {
-		c.Tell(h.stats(next.Name))
-	}
-	return c, err
+	return m, start(m)
 }
 
 // RecheckAdapter is [adapter.Set.Recheck] for the former version that some options stand for.

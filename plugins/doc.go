@@ -39,8 +39,8 @@
 //
 //  1. [Host.Prepare] loads, compiles and starts the filters and handlers that are new. If
 //     one fails, nothing changes.
-//  2. [Plan.Try] runs the new versions, also those of adapters, beside the running ones, and
-//     compares their answers (trial.go). Nothing of that is served or stored.
+//  2. Package node/trial runs the new versions, also those of adapters, beside the running ones,
+//     and compares their answers. [Plan.Judge] refuses those that lose too much (trial.go).
 //  3. [Plan.Commit] swaps the filters and handlers in at once, or [Plan.Abandon] drops them.
 //     An adapter changes with its registry, through [Host.OpenAdapter].
 //

@@ -22,7 +22,10 @@ func TestAnAdapterThatIsNotDownloadedDoesNotPassItsTrial(t *testing.T) {
 	defer h.Close()
 	o := adapter.Defaults()
 	o.Name, o.Plugin, o.SHA256 = "echo", server.URL+"/echo.wasm", strings.Repeat("0", 64)
-	if got, want := try(t, h, nil, []adapter.Options{o}, 0), "registry echo: download of "+o.Plugin; !strings.Contains(got, want) {
-		t.Errorf("%q, want %q", got, want)
+	plan := h.PrepareNone()
+	defer plan.Abandon()
+	_, _, err = plan.Options([]adapter.Options{o})
+	if want := "registry echo: download of " + o.Plugin; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("%v, want %q", err, want)
 	}
 }

@@ -5,49 +5,44 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/edgecache/edgecache/plugins/adapter"
+	"github.com/edgecache/edgecache/plugins/filter"
 	"github.com/edgecache/edgecache/plugins/guest"
 )
 
-// Compare tries the new versions of the plan's filters, and those of adapters with
-// these options, beside the ones that run. Nothing of that is served or stored.
-func (p *Plan) Compare(ctx context.Context, adapters []adapter.Options, held guest.Held) []guest.Comparison {
-	each := make([]*guest.Comparison, len(adapters))
-	var trials sync.WaitGroup
-	for i, o := range adapters {
-		trials.Go(func() {
-			if c, ok := p.host.adapters.Compare(ctx, o, held); ok {
-				each[i] = &c
-			}
-		})
+// FilterOptions returns those of the running filters and handlers, each with its module loaded. It does not wait for a change.
+func (h *Host) FilterOptions() []filter.Options { return h.filters.Options() }
+
+// Options returns what [Host.FilterOptions] will after Commit, and loads the modules of some adapters. It returns an
+// error if a download fails. It leaves out an adapter with another mistake, which is for [Host.OpenAdapter] to report.
+func (p *Plan) Options(opened []adapter.Options) (filters []filter.Options, adapters []adapter.Options, err error) {
+	if err := p.host.download(opened); err != nil {
+		return nil, nil, err
 	}
-	list := p.filters.Compare(ctx, held)
-	trials.Wait()
-	for _, c := range each {
-		if c != nil {
-			list = append(list, *c)
+	for _, o := range opened {
+		if loaded, err := p.host.adapters.Load(o); err == nil {
+			adapters = append(adapters, loaded)
 		}
 	}
-	for _, c := range list {
-		c.Tell(p.host.stats(c.Name))
-	}
-	return list
+	return p.filters.Options(), adapters, nil
 }
+
+// Probe is [adapter.Set.Probe].
+func (h *Host) Probe(o adapter.Options) (*adapter.Probe, error) { return h.adapters.Probe(o) }
+
+// CompareHandlers is [filter.Chain.CompareHandlers].
+func (h *Host) CompareHandlers(ctx context.Context, former, next filter.Options) guest.Comparison {
+	return h.filters.CompareHandlers(ctx, former, next)
+}
+
+// Tell adds what a trial has found to the log of the running plugin.
+func (h *Host) Tell(c *guest.Comparison) { c.Tell(h.stats(c.Name)) }
 
 var errReplaced = errors.New("its module was replaced during the trial; reload again")
 
-// Try is [Plan.Compare] for a reload. It returns an error that names each new version
-// that must not take over, and the status of these plugins says the same.
-func (p *Plan) Try(ctx context.Context, adapters []adapter.Options, held guest.Held) error {
-	if err := p.host.download(adapters); err != nil {
-		return err
-	}
-	return p.Judge(p.Compare(ctx, adapters, held), adapters)
-}
-
-// Judge is the rest of [Plan.Try] for a caller that has the result of [Plan.Compare].
+// Judge takes the trials of a reload that opens these adapters. It returns an error that names each
+// new version that must not take over, and the status of these plugins says the same.
 func (p *Plan) Judge(found []guest.Comparison, adapters []adapter.Options) error {
 	var errs []error
 	for _, c := range found {
@@ -63,6 +58,9 @@ func (p *Plan) Judge(found []guest.Comparison, adapters []adapter.Options) error
 		switch {
 		case err == nil:
 			c.Log(p.host.logger)
+			if c.Kind == guest.KindFilter {
+				p.filters.Warn(c.Name, c.Warning())
+			}
 		case c.Kind == guest.KindFilter:
 			p.filters.Refuse(c.Name, err)
 			errs = append(errs, fmt.Errorf("%s %s: %w", c.Candidate.Module.Manifest.Kind, c.Name, err))

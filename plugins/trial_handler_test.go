@@ -62,6 +62,17 @@ func hostOf(t *testing.T, o filter.Options) *plugins.Host {
 	return h
 }
 
+// compare tries another version of the running handler.
+func compare(t *testing.T, h *plugins.Host, next filter.Options) guest.Comparison {
+	t.Helper()
+	var err error
+	if next.Loaded, err = h.StageFilter(next, nil); err != nil {
+		t.Fatal(err)
+	}
+	running := h.FilterOptions()
+	return h.CompareHandlers(t.Context(), running[0], next)
+}
+
 // endless answers with events that never end.
 const endless = `return new Response(new ReadableStream({start: () => setInterval(() => {}, 1e6)}), {headers: {"content-type": "text/event-stream"}});`
 
@@ -118,10 +129,7 @@ func TestAHandlersNewVersionIsComparedOnSampledReads(t *testing.T) {
 		{"an input that is not cached", `return fetch("/uncached").catch(() => new Response(null, {status: 500}));`, 0, 0, "", ""},
 		{"a write", `if (request.method !== "GET") throw new Error("repeated");`, 2, 0, "", ""},
 	} {
-		c, err := h.StageFilter(t.Context(), handlerEntry(t, prelude+row.first+passes+" "), nil, &held{})
-		if err != nil {
-			t.Fatal(row.name, err)
-		}
+		c := compare(t, h, handlerEntry(t, prelude+row.first+passes+" "))
 		r, shown := c.Report(), ""
 		for _, d := range r.Differences {
 			shown += d.Service + d.Request + d.Running + d.New
@@ -182,10 +190,7 @@ func TestAGuardsTrialCountsRefusalsAndAdmissionsApartFromFailures(t *testing.T) 
 		if err := h.Switch(handlerEntry(t, row.was)); err != nil {
 			t.Fatal(err)
 		}
-		c, err := h.StageFilter(t.Context(), handlerEntry(t, row.is), nil, &held{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := compare(t, h, handlerEntry(t, row.is))
 		r := c.Report()
 		refused, warned := row.change == "vanishes" || row.change == "fails", row.change == "refuses" || row.change == "admits"
 		if len(r.Differences) != 1 || r.Differences[0].Change != row.change || (r.Refusal != "") != refused {
@@ -205,10 +210,7 @@ func TestATrialWarnsOfTheRequestsThatItCannotTry(t *testing.T) {
 	if _, err := h.Handlers()[0].Handle(t.Context(), &clientCall{method: "GET", path: "/uncached"}); err != nil {
 		t.Fatal(err)
 	}
-	c, err := h.StageFilter(t.Context(), handlerEntry(t, `return (await fetch(path)).jsn();`), nil, &held{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := compare(t, h, handlerEntry(t, `return (await fetch(path)).jsn();`))
 	if !strings.Contains(c.Warning(), "1 of 1 sampled requests were not tried") {
 		t.Errorf("the warning is %q", c.Warning())
 	}
@@ -223,7 +225,8 @@ func TestAHandlersSettingsAreJudgedLikeItsModule(t *testing.T) {
 	}
 	for status, refused := range map[int]bool{404: true, 403: false} {
 		o.Config = map[string]any{"status": status}
-		if got := try(t, h, []filter.Options{o}, nil, 0); strings.Contains(got, "loses 1 of 1 requests") != refused || !refused && got != "" {
+		c := compare(t, h, o)
+		if got := c.Report().Refusal; strings.Contains(got, "loses 1 of 1 requests") != refused || !refused && got != "" {
 			t.Errorf("status %d: refusal %q", status, got)
 		}
 	}

@@ -213,6 +213,8 @@ type FilterOutcome struct{ Filter, Outcome string }
 type Answerer struct {
 	Engine  Engine
 	Filters func() []NamedFilter // in config order; nil: none
+	// Found is told of each query that has found a record, before the filters run. It must not keep q. It may be nil.
+	Found func(q *Query, rec *Record)
 }
 
 // Answer looks up q, selects instances, and runs the filters. It sets q.Attrs
@@ -225,6 +227,9 @@ func (a *Answerer) Answer(ctx context.Context, q *Query, attrs Attrs, out *Resul
 	out.Answer, err = a.Engine.Lookup(ctx, q)
 	if err != nil {
 		return err
+	}
+	if a.Found != nil {
+		a.Found(q, out.Record)
 	}
 	q.Select.Apply(out.Record, &out.Selection)
 	if a.Filters == nil {

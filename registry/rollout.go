@@ -95,16 +95,25 @@ const (
 // A PluginTrial says how a new version would answer differently on one node.
 type PluginTrial struct {
 	Names       int                `json:"names"`                // held names that were compared
-	Requests    int                `json:"requests"`             // of a filter: sampled requests that were compared
+	Requests    int                `json:"requests"`             // sampled requests that were compared
 	Calls       []string           `json:"calls,omitempty"`      // of an adapter: list, watch, if they were compared
 	Unanswered  bool               `json:"unanswered,omitempty"` // of an adapter: names are held, but the running version has answered for none
 	Differing   int                `json:"differing"`
 	Differences []PluginDifference `json:"differences,omitempty"` // the worst 20
+	Fields      []PluginField      `json:"fields,omitempty"`      // in what all differences lie
 	Refusal     string             `json:"refusal,omitempty"`     // why the version must not take over
 	Fault       string             `json:"fault,omitempty"`       // the Refusal, if no limit of losses would lift it
 	Losses      []PluginLoss       `json:"losses,omitzero"`       // nil: the node's release does not measure them
 	Warnings    []string           `json:"warnings,omitempty"`    // the worst loss of each plugin, also below the limit
 	Notices     []string           `json:"notices,omitempty"`     // of an adapter: those that only the new version has caused
+}
+
+// A PluginField says in how many answers a new version changes one field, such as the health of instances.
+type PluginField struct {
+	Field   string `json:"field"`
+	Changed int    `json:"changed"`
+	Of      int    `json:"of"`
+	Example string `json:"example,omitempty"`
 }
 
 // A PluginLoss says how much a new version loses of one thing that the running version answers.
@@ -121,7 +130,7 @@ type PluginLoss struct {
 type PluginDifference struct {
 	Registry string `json:"registry"`
 	Service  string `json:"service,omitempty"`
-	Request  string `json:"request,omitempty"` // which attributes the request had, never their values; or list, watch
+	Request  string `json:"request,omitempty"` // which selectors and attributes the request had, never their values; or list, watch
 	Change   string `json:"change"`            // admits, fails, unreached, vanishes, refuses, differs
 	Running  string `json:"running"`
 	New      string `json:"new"`

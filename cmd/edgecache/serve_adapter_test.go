@@ -158,7 +158,7 @@ func TestReloadingAnAdapterAsksAnew(t *testing.T) {
 		t.Errorf("%s", id)
 	}
 	testkit.Until(t, "asked anew", func() bool { _, stale := s.web(); return !stale })
-	if c.whole.Load() != 3 { // one was for the trial; a lookup that saw the old answer may cause one more, with the version
+	if c.whole.Load() != 4 { // two were for the trial; a lookup that saw the old answer may cause one more, with the version
 		t.Errorf("asked for all of it %d times", c.whole.Load())
 	}
 	if p := s.plugin(); p.Generation != 2 || p.State != "ok" {
@@ -170,7 +170,7 @@ func TestReloadingAnAdapterAsksAnew(t *testing.T) {
 	if status, body := s.request("POST", s.base+"/v1/plugins/echo/reload"); status != 422 || !strings.Contains(body, "not a WebAssembly module") {
 		t.Errorf("%d %s", status, body)
 	}
-	if id, stale := s.web(); id != "one" || stale || c.whole.Load() != 3 {
+	if id, stale := s.web(); id != "one" || stale || c.whole.Load() != 4 {
 		t.Errorf("a refused module: %s, stale %t, asked %d times", id, stale, c.asked.Load())
 	}
 	s.end(0)

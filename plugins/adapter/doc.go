@@ -40,7 +40,7 @@
 //	socket*.go, dns*.go                            sockets and DNS queries
 //	kv.go, keep.go                                 values that an adapter keeps
 //	outage.go, pause.go, pulse.go, silent.go       what counts as an outage; pauses; registries that hang
-//	compare*.go, recheck.go                        tries a new version
+//	probe.go, set_trial.go, recheck.go             runs a version for a trial; repeats failed calls
 //	fixture*.go, trial*.go, script*.go             tests without a node
 //	record*.go, tape*.go, log.go                   records fixtures; plugin logs
 //	omissions.go, notices.go, answers.go           what is left out or of no use to clients; answers in the log

@@ -25,17 +25,16 @@ type Set struct {
 
 	warnings atomic.Pointer[map[tried]string] // see [Set.Warn]
 
-	mu      sync.Mutex // protects the fields below
-	opened  []*Adapter // in the order in which they were opened
-	keeps   map[string]*keep
-	untried map[string]string // by name: the identity of the version whose trial has met an outage
+	mu     sync.Mutex // protects the fields below
+	opened []*Adapter // in the order in which they were opened
+	keeps  map[string]*keep
 }
 
 // NewSet returns a set without adapters. The values that adapters keep are
 // written to the directory values, or stay in memory if it is "". Close the
 // adapters before the set.
 func NewSet(c *guest.Cache, values string, logger *slog.Logger) *Set {
-	return &Set{cache: c, values: values, logger: logger, keeps: map[string]*keep{}, untried: map[string]string{}}
+	return &Set{cache: c, values: values, logger: logger, keeps: map[string]*keep{}}
 }
 
 // Open loads the module of an adapter and runs it. If an adapter already runs

@@ -52,17 +52,9 @@
 //
 // # The trial of a new version
 //
-// A filter keeps samples of requests in memory, also of those to mirrors: the
-// attributes that its manifest names, who the client is, and the names of the other
-// headers. If the new version reads further attributes, the trial first listens to
-// requests: see sample.go. Only requests that clients have sent count, so a version
-// may deny plain requests if nobody sends them. The output names the attributes of a
-// request and never their values, so a failure for such a request shows only its kind.
-//
-// A filter that reads nothing of requests is judged by the names in memory. So is any
-// filter on a node that has seen no request, such as a parent of leaves. There a name
-// counts if a plain request and one with made-up values get the same answer. A deploy
-// does without that guess if another member has seen requests.
+// Package node/trial compares two configurations. It gets what a client would from a [Bench] of
+// each. A failure for a client's request shows only its kind there, since the message may quote the
+// request. A handler keeps samples of its own reads, on which [Chain.CompareHandlers] tries it.
 //
 // # Files
 //
@@ -74,9 +66,8 @@
 //	instance.go, pool.go, queue.go, unused.go        module instances, and the wait for one
 //	failure.go, blame.go, garbage.go, breaker*.go    on_failure; whose fault a failure is; circuit breakers
 //	survey.go                                        lists of many names
-//	compare.go, sample.go, deploy.go, recheck.go     tries a new version
-//	probe.go                                         asks a generation outside its pool, for trials
-//	former.go                                        asks the questions by which a start is judged
+//	bench.go, recheck.go                             runs filters for a trial; repeats failed calls
+//	probe.go                                         asks a generation outside its pool, for both
 //	handler*.go                                      handlers in the chain, and their trials
 //	fixture*.go, trial.go, replay.go                 tests without a node; fixtures of failed calls
 package filter

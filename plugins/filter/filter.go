@@ -23,8 +23,7 @@ type Filter struct {
 	stats   guest.Stats
 	current atomic.Pointer[generation]
 	handler atomic.Pointer[handling] // in place of current
-	reads   reads                    // in place of samples
-	samples samples                  // they outlive a generation, since the next trial may come before any request
+	reads   reads                    // of a handler; they outlive a version, since the next trial may come before any request
 
 	mu          sync.Mutex // protects the fields below, and options
 	generations int
@@ -232,9 +231,6 @@ func (g *generation) run(attrs registry.Attrs, rec *registry.Record, sel *regist
 			return g.refuse(f, rec.Key)
 		}
 		return g.fail(f, rec.Key)
-	}
-	if g.samples != nil && !rec.IsStandIn() {
-		g.sample(key, attrs, rec)
 	}
 	if d := e.memo.get(key); d != nil {
 		g.Stats.Memoized.Add()

@@ -40,9 +40,7 @@ type generation struct {
 	closed    atomic.Bool
 	witness   atomic.Pointer[witness] // nil: the guest has given no verdict yet
 
-	unfiltered atomic.Uint64            // this generation's part of Stats.Unfiltered
-	samples    *samples                 // of its filter; nil: it has none, see Trial
-	listening  atomic.Pointer[listener] // nil unless a trial waits for requests
+	unfiltered atomic.Uint64 // this generation's part of Stats.Unfiltered
 
 	rooms  bool          // the module exports ec_room
 	noRoom atomic.Uint32 // the size of a room that the guest did not give; 0: there was none
@@ -227,9 +225,6 @@ func (g *generation) idle() {
 	g.queue.usual.Store(g.queue.usual.Load() / 2)
 	g.shrink()
 	g.closeUnused(time.Now())
-	if g.samples != nil {
-		reopen(g.samples[:])
-	}
 	if !g.Exports(guest.ExportIdle) {
 		return
 	}

@@ -32,12 +32,19 @@ func newHandling(o *Options, m *guest.Module, logger *slog.Logger, s *guest.Stat
 	if err != nil {
 		return nil, err
 	}
-	made := &handling{Handler: h, id: rand.Uint64() | 1, config: o.Config, allow: slices.Clone(o.Allow), bindings: map[string]web.Binding{}, reads: r, file: newHandlerFile(o, m)}
-	for name, grant := range o.Bindings {
-		made.bindings[name], _ = web.ParseBinding(name, grant) // the options are valid
-		made.allow = append(made.allow, made.bindings[name].Registry)
-	}
+	made := &handling{Handler: h, id: rand.Uint64() | 1, config: o.Config, reads: r, file: newHandlerFile(o, m)}
+	made.allow, made.bindings = o.reach()
 	return made, nil
+}
+
+// reach returns the values of handling.allow and handling.bindings.
+func (o *Options) reach() (allow []string, bindings map[string]web.Binding) {
+	allow, bindings = slices.Clone(o.Allow), map[string]web.Binding{}
+	for name, grant := range o.Bindings {
+		bindings[name], _ = web.ParseBinding(name, grant) // the options are valid
+		allow = append(allow, bindings[name].Registry)
+	}
+	return allow, bindings
 }
 
 func (o *Options) bindingNames() []string { return slices.Sorted(maps.Keys(o.Bindings)) }
@@ -74,7 +81,7 @@ func (h *handling) describe(s *registry.PluginStatus) {
 func (h *handling) idle() {
 	h.file.look()
 	h.doubts.forget()
-	reopen(h.reads[:])
+	h.reads.Reopen()
 	h.CleanUp()
 }
 

@@ -24,27 +24,36 @@ type handlerTrial struct {
 	served, admitted loss.Tally
 }
 
-// compareHandlers gives both versions the sampled reads, and the inputs that the cache holds.
-func compareHandlers(ctx context.Context, o *Options, running, next *handling) guest.Comparison {
-	t := &handlerTrial{Comparison: guest.NewComparison(running.Module, o.candidate(next.Module))}
+// CompareHandlers gives two versions of a running handler its sampled reads, and the inputs that the
+// cache holds. Both options have their modules loaded.
+func (c *Chain) CompareHandlers(ctx context.Context, former, next Options) guest.Comparison {
+	t := &handlerTrial{Comparison: guest.NewComparison(former.Loaded, next.Candidate())}
 	t.served, t.admitted = loss.Tally{Unit: "requests"}, loss.Tally{Unit: "admitted requests", MayDeny: true}
-	list := slices.DeleteFunc(running.reads.recent(), func(r *read) bool { return !registry.MatchAnyPath(o.Services, r.path) })
+	var list []*read
+	for _, f := range *c.runs.Load() {
+		if f.name == next.Name {
+			list = slices.DeleteFunc(f.reads.recent(), func(r *read) bool { return !registry.MatchAnyPath(next.Services, r.path) })
+		}
+	}
 	if len(list) == 0 {
 		return t.Comparison
 	}
+	ctx, cancel := context.WithTimeout(ctx, guest.TrialTime)
+	defer cancel()
+	allowed, bound := former.reach()
+	allows, binds := next.reach()
 	var err error
-	if t.old, err = newHandlerProbe(running.Module, running.config, running.bindings); err != nil {
+	if t.old, err = newHandlerProbe(former.Loaded, former.Config, bound); err != nil {
 		return t.Comparison
 	}
 	defer t.old.close()
-	if t.next, err = newHandlerProbe(next.Module, next.config, next.bindings); err != nil {
+	if t.next, err = newHandlerProbe(next.Loaded, next.Config, binds); err != nil {
 		t.Requests++
 		t.Differences = []guest.Difference{{Request: "the start", Change: guest.ChangeFails, New: err.Error()}}
 		return t.Comparison
 	}
 	defer t.next.close()
-	t.next.widened = !maps.Equal(next.bindings, running.bindings) ||
-		slices.ContainsFunc(next.allow, func(name string) bool { return !slices.Contains(running.allow, name) })
+	t.next.widened = !maps.Equal(binds, bound) || slices.ContainsFunc(allows, func(name string) bool { return !slices.Contains(allowed, name) })
 	for _, r := range list {
 		if ctx.Err() == nil && !t.overran {
 			t.compare(ctx, r)

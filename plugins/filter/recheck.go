@@ -146,6 +146,6 @@ func (c *failedCall) repeat(i *instance) (err error) {
 		_, err = i.probeRewrite(c.rec, c.document, &c.request)
 		return err
 	}
-	_, err = i.probe(c.rec, registry.Selection{All: c.sel.All, Picks: slices.Clone(c.sel.Picks)}, &c.request)
+	_, err = i.probe(c.rec, &registry.Selection{All: c.sel.All, Picks: slices.Clone(c.sel.Picks)}, &c.request)
 	return err
 }

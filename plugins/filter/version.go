@@ -44,7 +44,6 @@ func (f *Filter) start(o *Options, m *guest.Module) (version, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.samples = &f.samples
 	return g, nil
 }
 

@@ -2,7 +2,6 @@ package guest
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -20,16 +19,6 @@ const (
 	TrialTime  = 10 * time.Second
 )
 
-// Held is what a node holds, on which new versions of plugins are tried. The cache
-// implements it.
-type Held interface {
-	// Sample returns up to n records whose keys are wanted.
-	Sample(n int, wanted func(registry.Key) bool) []*registry.Record
-	// AwaitTurn waits until a registry may be called, and returns the context for
-	// the call. It returns false if the registry is down, or ctx leaves no time.
-	AwaitTurn(ctx context.Context, registryName string) (call context.Context, ok bool)
-}
-
 // A Comparison says how a new version of a plugin answers differently from the one
 // that runs.
 type Comparison struct {
@@ -40,9 +29,9 @@ type Comparison struct {
 	Skipped      int      // sampled requests of a handler that need more than the cache holds
 	Calls        []string // other calls of an adapter that were compared: list, watch
 	Differences  []Difference
+	Fields       []registry.PluginField
 	Notices      []string // that only the new version of an adapter has caused
 	Unanswered   bool     // names are held, but the running version has an answer for none
-	Unsteady     bool     // the running version has failed too, so the registry may be to blame for failures of the new one
 
 	Presumed  bool      // the losses rest on no request of a client
 	Candidate Candidate // the new version
@@ -60,7 +49,7 @@ func NewComparison(running *Module, next Candidate) Comparison {
 // A Difference is about one name for which the running version has an answer.
 type Difference struct {
 	Key          registry.Key
-	Request      string // the attributes of a sampled request by their names, or one of Comparison.Calls; "": neither
+	Request      string // the selectors and attributes of a sampled request by their names, or one of Comparison.Calls; "": neither
 	Change       Change
 	Running, New string // the answers, for people
 }
@@ -115,12 +104,20 @@ func (c *Comparison) Refusal() error {
 }
 
 func (c *Comparison) objection() string {
-	return cmp.Or(c.fault(), loss.Limit{}.Refusal(c.New, c.lossList()))
+	return cmp.Or(c.fault(), loss.Limit{}.Refusal(c.New, c.Losses()))
 }
 
 // fault returns the objection that does not depend on a limit, or "".
 func (c *Comparison) fault() string {
-	return cmp.Or(c.stranger, c.failures(true, c.Compared, "names"), c.failures(false, c.Requests, "requests"))
+	if failures := c.Failures(); c.stranger == "" && failures != "" {
+		return fmt.Sprintf("in its trial, the new version (%s) %s", c.New, failures)
+	}
+	return c.stranger
+}
+
+// Failures describes those of the new version, beginning with "fails", or returns "".
+func (c *Comparison) Failures() string {
+	return cmp.Or(c.failures(true, c.Compared, "names"), c.failures(false, c.Requests, "requests"))
 }
 
 // failures describes those for names, or all others, of which so many were compared.
@@ -129,14 +126,14 @@ func (c *Comparison) failures(ofNames bool, compared int, what string) string {
 	if len(list) == 0 {
 		return ""
 	}
-	if !ofNames && len(c.Calls) > 0 {
-		return fmt.Sprintf("in its trial, the new version (%s) fails in a call that works in the running one: %s", c.New, examples(list))
+	if slices.Contains(c.Calls, list[0].Request) {
+		return "fails in a call that works in the running one: " + examples(list)
 	}
-	return fmt.Sprintf("in its trial, the new version (%s) fails for %d of %d %s that the running one answers: %s", c.New, len(list), compared, what, examples(list))
+	return fmt.Sprintf("fails for %d of %d %s that the running one answers: %s", len(list), compared, what, examples(list))
 }
 
-// lossList never returns nil, which stands for a release that measures no losses.
-func (c *Comparison) lossList() []registry.PluginLoss {
+// Losses returns what the tallies have measured. It never returns nil, which stands for a release that measures none.
+func (c *Comparison) Losses() []registry.PluginLoss {
 	list := make([]registry.PluginLoss, len(c.losses))
 	for i, l := range c.losses {
 		l.Presumed, l.Examples = c.Presumed, outbound.Redact(l.Examples)
@@ -166,7 +163,7 @@ func examples(list []Difference) string {
 
 // Warning says what an operator must know of a new version that takes over, or is "".
 func (c *Comparison) Warning() string {
-	_, loses := loss.Warning(c.lossList())
+	_, loses := loss.Warning(c.Losses())
 	parts := append([]string{loses, c.access()}, c.Notices...)
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "; ")
 }
@@ -188,7 +185,7 @@ func (c *Comparison) access() string {
 // Log writes a line that sums the comparison up, and one for each kind of warning.
 func (c *Comparison) Log(to *slog.Logger) {
 	to.Info("plugins: a new version was tried", c.Kind, c.Name, "version", c.New, "names", c.Compared, "differences", len(c.Differences), "examples", examples(c.Differences))
-	if _, loses := loss.Warning(c.lossList()); loses != "" {
+	if _, loses := loss.Warning(c.Losses()); loses != "" {
 		to.Warn("plugins: a new version loses answers", c.Kind, c.Name, "version", c.New, "loss", loses)
 	}
 	if warning := c.access(); warning != "" {

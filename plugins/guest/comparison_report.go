@@ -15,9 +15,13 @@ func (c *Comparison) Report() *registry.PluginTrial {
 	const most = 20
 	shown := func(text string) string { return fmt.Sprintf("%.*s", longestShown, outbound.Redact(text)) }
 	t := &registry.PluginTrial{Names: c.Compared, Requests: c.Requests, Calls: c.Calls, Unanswered: c.Unanswered,
-		Differing: len(c.Differences), Refusal: outbound.Redact(c.objection()), Fault: outbound.Redact(c.fault()), Losses: c.lossList(), Notices: c.Notices}
+		Differing: len(c.Differences), Refusal: outbound.Redact(c.objection()), Fault: outbound.Redact(c.fault()), Losses: c.Losses(), Notices: c.Notices}
 	if _, loses := loss.Warning(t.Losses); loses != "" {
 		t.Warnings = []string{loses}
+	}
+	for _, f := range c.Fields {
+		f.Example = shown(f.Example)
+		t.Fields = append(t.Fields, f)
 	}
 	order := []Change{ChangeAdmits, ChangeFails, ChangeUnreached, ChangeVanishes, ChangeRefuses, ChangeDiffers}
 	list := slices.SortedStableFunc(slices.Values(c.Differences), func(a, b Difference) int {
@@ -36,7 +40,7 @@ func (c *Comparison) Tell(running *Stats) {
 	if running == nil {
 		return
 	}
-	_, loses := loss.Warning(c.lossList())
+	_, loses := loss.Warning(c.Losses())
 	next := Program{Module: c.Candidate.Module, Stats: running}
 	for _, text := range append([]string{cmp.Or(c.fault(), loses)}, c.Notices...) {
 		if text != "" {

@@ -6,20 +6,20 @@
 //     coordinator needs a majority, so two rollouts of a plugin exclude each other.
 //  2. stage makes the member fetch the version, verify and compile it, and try it.
 //  3. switch makes one member after the other run the version.
-//  4. renew, each second, keeps the hold, and asks whether failures have risen. If so,
+//  4. renew, each second, keeps the hold, and asks whether answers are lost or failures have risen. If they have,
 //     recheck asks whether the former version fails too, as in an outage of the registry.
 //     The answer also says whether the member is compiling, which extends the other steps' time.
 //  5. end gives the hold back. It carries the result, and the new wanted version if all went well.
 //
 // # The trial
 //
-// For a filter, it shows differences in the instances and their order, in denials and in
-// rewritten documents. For an adapter, it shows the first difference of each record, and the
-// names of its list and its watch. Even if the running version's list or watch cannot be
-// compared, a version is refused whose own is empty although lookups find names. Staging also
-// checks that the member could go back.
+// The host compares the versions, see package node/trial. The coordinator applies the rollout's limit of
+// losses to what the members report. Staging also checks that the member could go back.
 //
 // # Going back
+//
+// A member that has switched goes on comparing its answers with those of the former version, and a
+// loss that is certain undoes the rollout. While one is in doubt, no further member switches. See compare.go.
 //
 // A member repeats a filter's failed calls with the former version, and only those count that
 // this version answers. It repeats some of an adapter's failed calls with both versions:

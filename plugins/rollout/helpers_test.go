@@ -1,6 +1,7 @@
 package rollout_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/edgecache/edgecache/internal/base/retry"
+	"github.com/edgecache/edgecache/internal/model/loss"
 	"github.com/edgecache/edgecache/internal/model/ownership"
 	"github.com/edgecache/edgecache/plugins/rollout"
 	"github.com/edgecache/edgecache/registry"
@@ -50,6 +52,7 @@ type node struct {
 	found                  rollout.Recheck
 	recheckTakes           time.Duration
 	losses                 []registry.PluginLoss // nil: its release measures none
+	finding                rollout.Finding       // what its comparison tells after a switch
 	file, config           string                // words, like modules; "": the first configuration
 	observed               []rollout.Observed    // the plugins that its file changes
 }
@@ -186,6 +189,24 @@ func (n *node) Recheck(ctx context.Context, _, _ string) (rollout.Recheck, error
 	found, takes := n.found, n.recheckTakes
 	n.mu.Unlock()
 	return found, retry.Sleep(ctx, takes)
+}
+
+func (n *node) Comparison() rollout.Comparison {
+	return func(ctx context.Context, _ loss.Limit, tell func(rollout.Finding)) {
+		var doubts time.Time
+		for {
+			var f rollout.Finding
+			n.set(func() { f = n.finding })
+			if f.Doubted > 0 {
+				doubts = cmp.Or(doubts, time.Now())
+				f.Doubted += time.Since(doubts)
+			}
+			tell(f)
+			if retry.Sleep(ctx, time.Second) != nil {
+				return
+			}
+		}
+	}
 }
 
 func (n *node) Run(name, module string) error {

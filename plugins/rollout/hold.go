@@ -29,6 +29,7 @@ type hold struct {
 	observed []string // the plugins that the reload changes
 	staged   bool
 	switched bool
+	compared compared
 }
 
 var errNoHold = errors.New("it has left the rollout, because it has restarted or did not hear from the coordinator")
@@ -139,6 +140,7 @@ func (m *Member) switchTo(r *request) error {
 	}
 	m.mu.Unlock()
 	defer m.review()
+	compare := m.host.Comparison()
 	switch {
 	case !staged:
 		err = errors.New("no version is staged")
@@ -153,6 +155,9 @@ func (m *Member) switchTo(r *request) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	h.switched = true
+	if r.Compare {
+		m.compareLocked(h, compare, r.MaxLoss)
+	}
 	return nil
 }
 

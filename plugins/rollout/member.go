@@ -59,6 +59,8 @@ type Host interface {
 	Stage(ctx context.Context, plugin, module string, try bool) (Staged, error)
 	// Recheck repeats calls that the running module has failed, with the module that ran before.
 	Recheck(ctx context.Context, plugin, former string) (Recheck, error)
+	// Comparison is called just before a switch, and its result just after it.
+	Comparison() Comparison
 	// Run verifies a module, and makes it take over. After an error nothing has changed.
 	Run(plugin, module string) error
 	// StageReload reads the node's file, checks it and tries its plugins. It changes nothing that runs.

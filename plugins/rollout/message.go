@@ -49,6 +49,8 @@ type request struct {
 	Result   string        `json:"result,omitempty"`   // of end: the final state of the rollout
 	Reload   ReloadRequest `json:"reload,omitzero"`    // of stage
 	Observed int           `json:"observed,omitempty"` // of recheck: an index into [Staged.Observed]
+	Compare  bool          `json:"compare,omitempty"`  // of switch: the member goes on comparing answers
+	MaxLoss  string        `json:"max_loss,omitempty"` // with this limit
 }
 
 type answer struct {
@@ -66,6 +68,7 @@ type answer struct {
 	Rollout  *registry.Rollout        `json:"rollout,omitempty"`
 
 	Compiling *registry.Compilation `json:"compiling,omitempty"` // of renew
+	Finding   Finding               `json:"finding,omitzero"`    // likewise
 
 	// These are of a reload.
 	Observed []Observed `json:"observed,omitempty"` // of renew, in place of Counts and Failure
@@ -147,7 +150,7 @@ func (m *Member) step(ctx context.Context, from uint64, r *request) (a answer, e
 		err = m.switchTo(r)
 	case stepRenew:
 		a, err = m.renew(r)
-		a.Compiling = m.options.Compiling()
+		a.Compiling, a.Finding = m.options.Compiling(), m.finding(r)
 	case stepRecheck:
 		a.Recheck, err = m.recheck(r)
 	case stepEnd:

@@ -47,6 +47,7 @@ type part struct {
 	holds   bool       // it may have granted the hold
 	watches []*watch   // one for a deploy, and for a reload one for each plugin that changes; the run's mu protects the list
 	since   time.Time  // of its switch
+	doubts  time.Time  // since when it has seen a loss that is not certain yet; zero: it has none; the run's mu protects it
 	report  registry.RolloutNode
 }
 

@@ -3,6 +3,7 @@ package rollout
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +18,8 @@ const (
 	lostAfter  = 5 * time.Second  // a member that is silent for so long ends the rollout; less than holdFor
 	laterShare = 10               // members after the first are observed for this part of its time
 	pendingFor = 20 * time.Second // how much longer slow calls may take to show whether they fail
+	doubtFor   = 90 * time.Second // and a loss to become certain: three fetches at the default TTL
+	doubtPause = 200 * time.Millisecond
 )
 
 // switchAll switches the members one by one. Those go first on which failures show soonest:
@@ -33,7 +36,7 @@ func (r *run) switchAll() error {
 		if r.ctx.Err() != nil {
 			break
 		}
-		_, err := r.await(r.ctx, p, changeLimit, request{Step: stepSwitch})
+		_, err := r.await(r.ctx, p, changeLimit, request{Step: stepSwitch, Compare: r.comparesAnswers(), MaxLoss: r.asked.MaxLoss})
 		if !isRefusal(err) { // without an answer, it may have switched
 			r.update(func() { p.report.State = registry.NodeSwitched })
 		}
@@ -65,9 +68,11 @@ func (p *part) formerCalls() (calls uint64) {
 }
 
 // observe waits for some time, or until the rollout fails. It goes on waiting while a member
-// fails more than before and has not had the time of the first one, or has calls pending.
+// fails more than before and has not had the time of the first one, has calls pending, or
+// has seen a loss within that time which is not certain yet.
 func (r *run) observe(pause time.Duration) {
-	latest := time.Now().Add(pause + pendingFor)
+	due := time.Now().Add(pause)
+	latest := due.Add(pendingFor)
 	for retry.Sleep(r.ctx, pause) == nil {
 		each(r.holders(), func(_ int, p *part) { // no failure of the last second may be missed
 			r.renew(r.ctx, p)
@@ -83,6 +88,9 @@ func (r *run) observe(pause time.Duration) {
 				}
 				if r.asked.Observe > 0 && slices.ContainsFunc(p.watches, func(w *watch) bool { return w.counts.Pending > 0 }) {
 					pause = max(pause, time.Until(latest))
+				}
+				if !p.doubts.IsZero() && p.doubts.Before(due) {
+					pause = max(pause, min(doubtPause, time.Until(due.Add(doubtFor))))
 				}
 			}
 		})
@@ -123,6 +131,8 @@ func (r *run) renew(ctx context.Context, p *part) {
 	case ctx.Err() != nil:
 	case err != nil:
 		r.fail(p, err)
+	case a.Finding.Loses != "":
+		r.fail(p, errors.New(a.Finding.Loses))
 	default:
 		if !r.reloads() {
 			a.Observed = []Observed{{Counts: a.Counts, Failure: a.Failure}}
@@ -132,6 +142,7 @@ func (r *run) renew(ctx context.Context, p *part) {
 				p.watches[i].note(a.Observed[i])
 			}
 			p.sumUp()
+			p.doubts = a.Finding.since(began)
 		})
 	}
 }

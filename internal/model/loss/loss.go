@@ -47,21 +47,30 @@ func (l Limit) Refusal(version string, losses []registry.PluginLoss) string {
 
 // Exceeded describes the worst loss that is above the limit, beginning with "loses", or returns "".
 func (l Limit) Exceeded(losses []registry.PluginLoss) string {
-	if !l.set {
-		l.percent = Default
-	}
-	var worst registry.PluginLoss
-	for _, loss := range losses {
-		counts := l.set || !loss.Usual
-		if counts && percent(loss) > max(l.percent, percent(worst)) {
-			worst = loss
-		}
-	}
+	worst := l.Worst(losses)
 	if worst.Lost == 0 {
 		return ""
 	}
 	return fmt.Sprintf("loses %d of %d %s that the running one answers: %s; that is %g%%, and the limit is %g%%",
-		worst.Lost, worst.Of, worst.What, worst.Examples, shownPercent(worst), l.percent)
+		worst.Lost, worst.Of, worst.What, worst.Examples, shownPercent(worst), l.share())
+}
+
+// Worst returns the worst loss that is above the limit, or the zero value.
+func (l Limit) Worst(losses []registry.PluginLoss) (worst registry.PluginLoss) {
+	for _, loss := range losses {
+		counts := l.set || !loss.Usual
+		if counts && percent(loss) > max(l.share(), percent(worst)) {
+			worst = loss
+		}
+	}
+	return worst
+}
+
+func (l Limit) share() float64 {
+	if l.set {
+		return l.percent
+	}
+	return Default
 }
 
 // Warning describes the worst loss whatever the limit, or returns "". It leaves out those that are the

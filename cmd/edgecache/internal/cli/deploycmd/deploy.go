@@ -31,7 +31,7 @@ func Command(g *cli.Globals) *cobra.Command {
 		Use:   "deploy NAME SOURCE",
 		Short: "Try a new version of a managed plugin on all members, and switch them one by one",
 		Long: "Try a new version of a managed plugin on all members, and show how their answers would differ. Then switch the\n" +
-			"nodes one by one, and go back if failures rise. SOURCE is a signed module: a file, its folder, oci://… or https://….\n" +
+			"nodes one by one, and go back if answers are lost or failures rise. SOURCE is a signed module: a file, its folder, oci://… or https://….\n" +
 			"An outdated module is refused. Interrupting the command does not stop the rollout.",
 		Example: "  edgecache plugin deploy zone zone.wasm --dry-run\n  edgecache plugin deploy shop oci://registry.example.com/shop:1.4 --yes --max-loss 10%",
 		Args:    term.Args(cobra.ExactArgs(2)),
@@ -64,9 +64,9 @@ func Command(g *cli.Globals) *cobra.Command {
 	}
 	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "show how the answers would differ, and change nothing")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "switch without asking")
-	c.Flags().BoolVar(&r.Force, "force", false, "switch although a trial refuses the version")
+	c.Flags().BoolVar(&r.Force, "force", false, "switch although a trial refuses the version, and go back for no loss")
 	c.Flags().StringVar(&r.MaxLoss, "max-loss", "", fmt.Sprintf("refuse a version that loses more than this `share` of answers or instances, as in 10%% (default %d%%, and a filter may drop instances)", loss.Default))
-	c.Flags().DurationVar(&r.Observe, "observe", time.Minute, "how long the first node is observed; each further one takes a tenth; 0: never go back because of failures")
+	c.Flags().DurationVar(&r.Observe, "observe", time.Minute, "how long the first node is observed; each further one takes a tenth; 0: never go back because of losses or failures")
 	remote.Flags(c)
 	g.ClientFlags(c)
 	return c

@@ -39,7 +39,7 @@ func printTrials(w io.Writer, r *registry.Rollout) error {
 	return err
 }
 
-// printWarnings prints each notice and each loss of the trials once. The error of a refusal has its loss already.
+// printWarnings prints each changed field, each notice and each loss of the trials once. The error of a refusal has its loss already.
 func printWarnings(w io.Writer, r *registry.Rollout) {
 	var lines []string
 	nodes := map[string][]string{}
@@ -54,6 +54,7 @@ func printWarnings(w io.Writer, r *registry.Rollout) {
 			}
 		}
 	}
+	add("changed", fieldsOf)
 	add("notice", func(t *registry.PluginTrial) []string { return t.Notices })
 	if r.State != registry.RolloutRefused {
 		add("warning", func(t *registry.PluginTrial) []string { return t.Warnings })
@@ -61,6 +62,17 @@ func printWarnings(w io.Writer, r *registry.Rollout) {
 	for _, line := range lines {
 		fmt.Fprintln(w, term.Clean(line+" (on "+strings.Join(nodes[line], ", ")+")"))
 	}
+}
+
+func fieldsOf(t *registry.PluginTrial) (lines []string) {
+	for _, f := range t.Fields {
+		line := fmt.Sprintf("%s in %d of %s", f.Field, f.Changed, term.Plural(f.Of, "answer"))
+		if f.Example != "" {
+			line += ", as in " + f.Example
+		}
+		lines = append(lines, line)
+	}
+	return lines
 }
 
 // mostChanged bounds the printed examples of answers that merely differ, since a new version may change all
@@ -95,7 +107,11 @@ func printDifferences(w io.Writer, r *registry.Rollout) (hidden bool) {
 			}
 		}
 		what := cmp.Or(d.Service, "the "+d.Request)
-		if d.Service != "" && d.Request != "" {
+		switch {
+		case d.Service == "" || d.Request == "":
+		case d.Request == "list" || d.Request == "watch":
+			what += ", in the " + d.Request + ","
+		default:
 			what += ", in a request with " + d.Request + ","
 		}
 		fmt.Fprintf(w, "\n%s\n  now: %s\n  new: %s\n", term.Clean(what+" "+changeWords(d.Change)+" on "+strings.Join(nodes[d], ", ")), term.Clean(d.Running), term.Clean(d.New))
