@@ -3313,7 +3313,7 @@ components:
             required: [of, what, clients_get, remedy, reasons]
             additionalProperties: false
             properties:
-              of: {type: string, enum: [registry, mirror, feed, parent]}
+              of: {type: string, enum: [registry, mirror, feed, parent, filter]}
               name: {type: string}
               what: {type: string}
               clients_get: {type: string}

@@ -79,7 +79,7 @@ func (n *Node) apply(ctx context.Context, c change) error {
 	n.patterns.configure(c.config)
 	n.setManaged(c.config, c.modules)
 	n.server.FiltersChanged()
-	n.tellLeaves() // see [Node.mayLackHandler]
+	n.tellLeaves() // see [Node.]
 	return nil
 }
 

@@ -30,7 +30,7 @@
 //
 // # What must stay true
 //
-//   - A configuration takes effect as a whole or not at all.
+//   - A configuration takes effect as a whole or not at all, but for the access that it takes away.
 //   - A part notes its Close as soon as it is made, so a start that fails closes all that it has begun.
 //   - [Node.ready] joins the faults of all parts into one list. The status, /readyz, the log and the metrics render that list.
 //
@@ -42,6 +42,7 @@
 //     registries.go hands the adapters to the cache.
 //   - cluster*.go connect gossip. leaf.go, parent.go and lease.go connect package fleet.
 //   - mirrors*.go open, change and close the ports of mirrors, and handlers*.go follow the handlers that run on them.
+//   - needs*.go say which handlers and filters a leaf must have.
 //   - status*.go have the status and the faults, and metrics*.go all metrics.
 //   - check.go makes a node that never opens, for the commands check and doctor.
 //   - Package acme gets the certificates of domains, and package tokens rotates tokens on all members.
