@@ -143,7 +143,7 @@ func TestAFreezeDoesNotLengthenATTL(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		answerer.Engine.(*cache.Cache).Freeze("r", "", []*registry.Entry{{Key: a.Record.Key, Record: a.Record, Verified: time.Now().UnixMilli()}})
+		answerer.Engine.(*cache.Cache).FreezeOnly("r", []*registry.Entry{{Key: a.Record.Key, Record: a.Record, Verified: time.Now().UnixMilli()}})
 		for _, name := range []string{"web.service.consul", "host-a.node.consul"} {
 			m := n.ask(t, "udp", name, miekg.TypeA, withEDNS)
 			if describe(m) != "10.0.0.1" || m.Answer[0].Header().Ttl != want || explains(m) != miekg.ExtendedErrorCodeStaleAnswer {

@@ -113,7 +113,7 @@ var freezeFaults = []fault{
 	{"a restart forgets the freezes", "node/freeze/keeper.go",
 		"k.restore()", "if !FAULT { OLD }"},
 	{"a freeze is not stored", "node/freeze/records.go",
-		"f, ok := k.state.freezes[id]; ok", "OLD && !FAULT"},
+		"if h == nil {", "if h == nil || FAULT {"},
 	{"a member that was cut off trusts its state", "node/freeze/keeper.go",
 		"if !has {", "if !has && !FAULT {"},
 	{"a leaf trusts its state", "node/freeze/leaves.go",

@@ -111,7 +111,7 @@ func freeze(t *testing.T, n *facetest.Node, name string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.Cache.Freeze("service", "", []*registry.Entry{{Key: a.Record.Key, Record: a.Record, Verified: time.Now().Add(-time.Hour).UnixMilli()}})
+	n.Cache.FreezeOnly("service", []*registry.Entry{{Key: a.Record.Key, Record: a.Record, Verified: time.Now().Add(-time.Hour).UnixMilli()}})
 }
 
 func TestAFreezeIsNoOutage(t *testing.T) {
