@@ -69,7 +69,11 @@ func (p *pluginFiles) through(load func(*guest.Cache) (*guest.Module, error)) (*
 	if c.cost = nil; c.dir == "" {
 		return load(c.temporary)
 	}
-	m, unusable := load(c.cacheIn(c.dir))
+	var m *guest.Module
+	unusable := os.MkdirAll(c.dir, 0o700) // the cache would do without it, and tell only its log
+	if unusable == nil {
+		m, unusable = load(c.cacheIn(c.dir))
+	}
 	if unusable == nil {
 		now, entry := time.Now(), m.Key()
 		if m.IsScript() { // its entry is that of the engine
