@@ -48,6 +48,12 @@ func AudienceOf(rec *registry.Record) Audience {
 // addressesLine begins the line of Vary with which a record says that it was made for an address that a header has named. No client gets that line.
 const addressesLine = "Edgecache-Address, "
 
+// withoutAddressesLine returns the lines of a record's Vary that the origin has sent.
+func withoutAddressesLine(vary string) string {
+	ofOrigin, _, _ := strings.Cut(vary, addressesLine)
+	return strings.TrimSuffix(ofOrigin, "\n")
+}
+
 // MarkAudience notes in the header for [Options.NewRecord] who may get the response to a request, and for which [Selection] that was made.
 func (o *Options) MarkAudience(header http.Header, a Audience, request Fields) {
 	header[audienceKey] = []string{string(a)}

@@ -87,8 +87,19 @@ func Displaces(rec, held *registry.Record) bool {
 		theirs, _ := held.Metadata.Get(key)
 		return ours == theirs
 	}
-	areVariants := !same(selectionKey) && same("Vary") && same(fromKey) && Status(rec) != 0 && Status(held) != 0
+	areVariants := !same(selectionKey) && variesAlike(rec, held) && same(fromKey) && Status(rec) != 0 && Status(held) != 0
 	return areVariants && variant.Apply(AnswerOf(rec), HeldOf(held, variant.OtherHeaders)) == variant.MoveAside
+}
+
+// variesAlike reports whether the same headers keep the clients of two responses apart. Those that stay
+// with their addresses do so in whichever header a client's address has come, and without any.
+func variesAlike(a, b *registry.Record) bool {
+	ofA, _ := a.Metadata.Get("Vary")
+	ofB, _ := b.Metadata.Get("Vary")
+	if AudienceOf(a).GoesByAddress() && AudienceOf(b).GoesByAddress() {
+		return withoutAddressesLine(ofA) == withoutAddressesLine(ofB)
+	}
+	return ofA == ofB
 }
 
 // selectionIn is the reverse of [MarkSelection]. It returns false if these options cannot use the record.

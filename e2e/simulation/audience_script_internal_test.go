@@ -32,3 +32,34 @@ func TestARefusalAtOneMemberLeavesTheOfficeTheCopyOfAnother(t *testing.T) {
 		}
 	})
 }
+
+func TestClientsWithAndWithoutABalancerKeepTheirCopiesOnAllMembers(t *testing.T) {
+	withAudiences(t, deployment{profile: "npm"}, 1, func(s *audienceScript) {
+		office, home := client{address: officeAddress}, client{address: homeAddress}
+		come := func(c client) client {
+			s.balanced = c == office
+			return c
+		}
+		s.begin("")
+		for i := range 24 { // for each choice of replicas
+			r := s.draw(everybody)
+			r.path, r.cacheControl, r.varies = fmt.Sprintf("/lib%d/-/lib-1.0.0.tgz", i), "", false
+			s.origin.resources[r.path] = r
+			s.resources = append(s.resources, r)
+			for k, c := range [][]client{{office, home}, {home, office}}[i%2] {
+				s.entrances = s.net.members[k : k+1]
+				s.view(r, come(c))
+			}
+		}
+		s.origin.locked(func() { s.origin.outage = refusing })
+		s.entrances = s.net.members
+		for _, r := range s.resources {
+			for _, c := range []client{office, home} {
+				if !r.owed[c] {
+					t.Errorf("the model does not owe %s to %s", r.path, c.address)
+				}
+				s.read(r, true, []client{come(c)})
+			}
+		}
+	})
+}
