@@ -65,6 +65,7 @@ func (c *call) headOf(r *http.Request) head {
 	if slices.Equal(h.header["User-Agent"], []string{""}) {
 		delete(h.header, "User-Agent")
 	}
+	//lint:ignore SA1008 The key is not canonical, so that no client's header has it.
 	if _, h.inherits = r.Header[Inherited]; h.inherits {
 		h.header, h.drops = edits(c.shown, h.header), true
 	}
