@@ -17,6 +17,13 @@ const module = "github.com/edgecache/edgecache/"
 // release is the commit of the last release.
 const release = "11b3e1b5"
 
+// accepted has the deliberate breaks since that release, each as the whole line that this command
+// would print. The changelog has their upgrade steps.
+var accepted = []string{
+	// http.DefaultTransport must be an *http.Transport, which refuses a name with a colon.
+	`pdk/go/handler: Inherited: value changed from ":inherited" to "edgecache-inherited"`,
+}
+
 // kit has the packages for plugins in Go.
 var kit = []string{
 	module + "pdk/go",
@@ -45,6 +52,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "api:", err)
 		os.Exit(1)
 	}
+	found = slices.DeleteFunc(found, isAccepted)
 	if len(found) > 0 {
 		slices.Sort(found)
 		fmt.Println("Programs that were written for the last release do not compile any more. Restore the names:")
@@ -53,6 +61,10 @@ func main() {
 		}
 		os.Exit(1)
 	}
+}
+
+func isAccepted(line string) bool {
+	return slices.Contains(accepted, strings.ReplaceAll(line, module, ""))
 }
 
 // inspect returns a line for each break since the release.
