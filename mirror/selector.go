@@ -75,29 +75,50 @@ func TargetOf(address string) string {
 // Changed returns what a successful write to a target invalidates: its URL, the
 // prefixes of its rule, and the URLs of this mirror that the response's Location and
 // Content-Location name. host is the client's header Host.
-func (o *Options) Changed(target, host string, response http.Header) (list []registry.Selector) {
-	prefixes := o.Rule(target).Invalidate
-	if slices.Contains(prefixes, invalidateNone) {
+func (o *Options) Changed(target, host string, response http.Header) []registry.Selector {
+	if slices.Contains(o.Rule(target).Invalidate, invalidateNone) {
 		return nil
 	}
-	add := func(s registry.Selector, err error) {
-		if err == nil && !slices.Contains(list, s) {
+	list := o.selectorsOf(target)
+	for _, header := range []string{"Location", "Content-Location"} {
+		if link := response.Get(header); link != "" {
+			list = append(list, o.selectorsOf(o.Resolve(target, host, link))...)
+		}
+	}
+	return Distinct(append(list, o.selectorsOfRule(target)...))
+}
+
+// ChangedTree returns what a write invalidates that removes or replaces a target with all URLs below it,
+// and the prefixes of the target's rule. A collection's URL may be written with or without its last slash.
+func (o *Options) ChangedTree(target string) []registry.Selector {
+	path, _, _ := strings.Cut(target, "?")
+	path = strings.TrimSuffix(path, "/")
+	list := slices.Concat(o.selectorsOf(target), o.selectorsOf(path), o.selectorsOfRule(target))
+	if below, err := PrefixSelector(o.Name, path+"/"); err == nil {
+		list = append(list, below)
+	}
+	return list
+}
+
+// Distinct returns the first of all equal selectors, in their order.
+func Distinct(selectors []registry.Selector) (list []registry.Selector) {
+	for _, s := range selectors {
+		if !slices.Contains(list, s) {
 			list = append(list, s)
 		}
 	}
-	targets := []string{target}
-	for _, header := range []string{"Location", "Content-Location"} {
-		if link := response.Get(header); link != "" {
-			targets = append(targets, o.resolve(target, host, link))
+	return list
+}
+
+// selectorsOfRule returns the prefixes that the rule of a target invalidates.
+func (o *Options) selectorsOfRule(target string) (list []registry.Selector) {
+	for _, prefix := range o.Rule(target).Invalidate {
+		if prefix == invalidateNone {
+			return nil
 		}
-	}
-	for _, target := range targets {
-		for _, s := range o.selectorsOf(target) {
-			add(s, nil)
+		if s, err := PrefixSelector(o.Name, fromRoot(prefix, target)); err == nil {
+			list = append(list, s)
 		}
-	}
-	for _, prefix := range prefixes {
-		add(PrefixSelector(o.Name, fromRoot(prefix, target)))
 	}
 	return list
 }
@@ -122,9 +143,9 @@ func (o *Options) PassesAll(s registry.Selector) bool {
 	return s.Key.Registry == o.Name && strings.ContainsAny(s.Prefix, "?#") && o.RuleOfName(s.Prefix).Pass
 }
 
-// resolve returns the target that a link in the response to another target means, or
-// "" if the link leads elsewhere.
-func (o *Options) resolve(target, host, link string) string {
+// Resolve returns the target that a link means, or "" if the link leads elsewhere. The link is in
+// a write to another target, or in its response. host is the client's header Host.
+func (o *Options) Resolve(target, host, link string) string {
 	from, err := url.ParseRequestURI(target)
 	if err != nil {
 		return ""
@@ -135,10 +156,11 @@ func (o *Options) resolve(target, host, link string) string {
 	}
 	origin, _ := url.Parse(o.Address) // it is valid
 	configured, _ := o.configured("Host")
-	switch {
-	case to.Host == "":
-		return to.RequestURI()
-	case SameHost(to.Host, origin.Host), SameHost(to.Host, configured):
+	fromOriginsRoot := strings.HasPrefix(link, "/")
+	if to.Host != "" {
+		fromOriginsRoot = SameHost(to.Host, origin.Host) || SameHost(to.Host, configured)
+	}
+	if fromOriginsRoot {
 		if below, ok := strings.CutPrefix(to.RequestURI(), origin.EscapedPath()+"/"); ok {
 			return "/" + below
 		}
@@ -146,7 +168,7 @@ func (o *Options) resolve(target, host, link string) string {
 			return "/" + below
 		}
 	}
-	if SameHost(to.Host, host) {
+	if to.Host == "" || SameHost(to.Host, host) {
 		return to.RequestURI()
 	}
 	return ""

@@ -45,6 +45,8 @@ func TestAWriteChangesItsURLItsLinksAndThePrefixesOfItsRule(t *testing.T) {
 		{"/a", "/a", "a#"},
 		{"/a", "https://origin.example/base/c", "a# c#"},
 		{"/a", "https://origin.example/b%61se/c", "a# c#"},
+		{"/a", "/base/c", "a# c#"},
+		{"/a", "base/c", "a# base/c#"},
 		{"/a", "https://origin.example/basement", "a#"},
 		{"/a", "http://mirror.example/c", "a# c#"},
 		{"/a", "//other.example/c", "a#"},

@@ -36,7 +36,7 @@ func (c *conn) write() error {
 	if err := links.restore(allowed, &request); err != nil {
 		return err
 	}
-	expected := c.changed(nil)
+	expected := c.changed(noAnswer, nil)
 	if len(expected) == 0 { // its method or its rule says that it only reads
 		c.counted.Writes, c.counted.Reason = false, traffic.ReasonMethod
 	}
@@ -54,7 +54,7 @@ func (c *conn) write() error {
 		if notSent || outbound.OutcomeOf(nil, err) == outbound.NotSent {
 			return c.unanswered(err, "; nothing was written")
 		}
-		c.invalidate(registry.ModeVerify, nil)
+		c.invalidate(registry.ModeVerify, noAnswer, nil)
 		return c.unanswered(err, "; the write may have happened")
 	}
 	resp := reply.Response()
@@ -63,9 +63,9 @@ func (c *conn) write() error {
 	status, mode := resp.StatusCode, c.modeAfter(resp)
 	changed := mode != registry.ModeNone
 	if changed && (c.unread() || links.isLong()) { // the origin answers while it still takes the body, so it may apply that later
-		defer c.invalidate(mode, resp.Header)
+		defer c.invalidate(mode, status, resp.Header)
 	}
-	if !changed || c.invalidate(mode, resp.Header) {
+	if !changed || c.invalidate(mode, status, resp.Header) {
 		c.audit(status)
 	}
 	if mode == registry.ModeVerify && len(expected) > 0 && c.request.method != http.MethodDelete {
@@ -91,7 +91,7 @@ func (c *conn) modeAfter(resp *http.Response) registry.Mode {
 		got = variant.Deleting
 	}
 	// Any visitor of a web site may send any method to a page, and PHP answers them all as it does a GET.
-	effect := variant.Apply(got, variant.Held{StaysUsable: c.setup.Website || c.onlyAdds(resp.Header)})
+	effect := variant.Apply(got, variant.Held{StaysUsable: c.setup.Website || c.onlyAdds(resp)})
 	if effect == variant.Outdate || effect == variant.Verify && c.stillHasPage() {
 		return registry.ModeVerify
 	}
@@ -99,7 +99,7 @@ func (c *conn) modeAfter(resp *http.Response) registry.Mode {
 }
 
 // onlyAdds reports whether a write is a push or a publish, after which the former lists still lead to the stored files.
-func (c *conn) onlyAdds(response http.Header) bool {
+func (c *conn) onlyAdds(resp *http.Response) bool {
 	if c.request.method == http.MethodDelete {
 		return false
 	}
@@ -107,7 +107,7 @@ func (c *conn) onlyAdds(response http.Header) bool {
 	case mirror.ContentHistory:
 		return !c.upload.mayRewrite()
 	case mirror.ContentIndex:
-		return c.changedByNPM(c.request.target) == nil && !slices.ContainsFunc(c.changed(response), c.mayCoverFile)
+		return c.changedByNPM(c.request.target) == nil && !slices.ContainsFunc(c.changed(resp.StatusCode, resp.Header), c.mayCoverFile)
 	}
 	return false
 }
@@ -121,13 +121,20 @@ func (c *conn) mayCoverFile(s registry.Selector) bool {
 // because their answers may cover more than the path that a token may read.
 var safeMethods = []string{"PROPFIND", "REPORT", "SEARCH"}
 
+// noAnswer is the status of a write that the origin has not answered.
+const noAnswer = 0
+
 // changed returns what a write changes. response is nil if the origin has not answered.
-func (c *conn) changed(response http.Header) []registry.Selector {
+func (c *conn) changed(status int, response http.Header) []registry.Selector {
 	if slices.Contains(safeMethods, c.request.method) {
 		return nil
 	}
 	target := strings.Clone(c.request.target)
-	changed := slices.DeleteFunc(c.setup.Changed(target, c.request.get("Host"), response), coversNothing)
+	changed := c.setup.Changed(target, c.request.get("Host"), response)
+	if len(changed) > 0 {
+		changed = mirror.Distinct(append(changed, c.changedByWebDAV(target, status)...))
+	}
+	changed = slices.DeleteFunc(changed, coversNothing)
 	if c.request.method == http.MethodDelete && len(changed) > 0 {
 		resource, _, _ := strings.Cut(target, "?")
 		if tag := c.setup.ManifestTag(target, path.Base(resource)); tag != "" {
@@ -141,8 +148,8 @@ func (c *conn) changed(response http.Header) []registry.Selector {
 }
 
 // invalidate invalidates what a write has changed, and reports whether there is any.
-func (c *conn) invalidate(mode registry.Mode, response http.Header) bool {
-	changed := c.changed(response)
+func (c *conn) invalidate(mode registry.Mode, status int, response http.Header) bool {
+	changed := c.changed(status, response)
 	if len(changed) == 0 {
 		return false
 	}
