@@ -10,9 +10,11 @@ import (
 // changedByWebDAV returns the trees of URLs that a write removes or replaces (RFC 4918). Nothing tells
 // a file from a collection, but no URL lies below a file.
 func (c *conn) changedByWebDAV(target string, status int) []registry.Selector {
-	// A site may answer any method with its page, or hang up. Its visitors could then outdate all pages at will.
+	// Many servers answer any method with a page or a redirect to their login, and any client could then erase all copies.
+	// An unknown outcome erases none, but the visitors of a site must not even outdate its pages at will.
 	confirmed := status == http.StatusCreated || status == http.StatusNoContent || status == http.StatusMultiStatus
-	if c.setup.Website && !confirmed {
+	unknown := status == noAnswer || status == http.StatusBadGateway || status == http.StatusGatewayTimeout
+	if !confirmed && (!unknown || c.setup.Website) {
 		return nil
 	}
 	switch c.request.method {

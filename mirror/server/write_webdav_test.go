@@ -49,7 +49,9 @@ func TestACopyOrMoveInvalidatesItsDestination(t *testing.T) {
 	n.expectOfTree(
 		treeWrite{"MOVE /a/", "Destination: http://localhost/b/", 204, treeA + " " + treeB},
 		treeWrite{"MOVE /a", "Destination: /b", 201, treeA + " " + treeB},
-		treeWrite{"COPY /a/", "Destination: " + n.origin.URL + "/%62", 200, "/a/ " + treeB},
+		treeWrite{"COPY /a/", "Destination: " + n.origin.URL + "/%62", 201, "/a/ " + treeB},
+		treeWrite{"MOVE /a", "Destination: /", 200, "/a"},
+		treeWrite{"MOVE /a", "Destination: /", 302, "/a"},
 		treeWrite{"COPY /ab", "Destination: http://LOCALHOST:80/bc", 204, "/ab /bc"},
 		treeWrite{"COPY /ab", "Destination: /bc", 504, "/ab /bc"},
 		treeWrite{"MOVE /a", "Destination: /b", 412, ""},
