@@ -91,7 +91,8 @@ func (list changes) sumUp(out *guest.Comparison, c *change, all []judged) {
 	for _, j := range mine {
 		r.hasRequests = r.hasRequests || j.Form == formRequest && !j.was.isEmpty()
 		r.hasUnheld = r.hasUnheld || j.Unheld
-		if j.Form == formRecord || j.Form == formName {
+		failsPlainly := j.is.Outcome == fails && j.shape() == "" // that is reported as a failure for the name
+		if j.Form == formRecord || j.Form == formName || failsPlainly {
 			r.names[j.Name] = r.names[j.Name] || j.was.Outcome == found || j.is.Outcome == fails
 		}
 	}

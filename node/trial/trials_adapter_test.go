@@ -316,3 +316,16 @@ func TestATrialTellsWhatAnAdapterLosesAndWhy(t *testing.T) {
 		t.Errorf("the former version warns %q, and the new one %q", was, is)
 	}
 }
+
+func TestANameThatFailsInSeveralWaysCountsOnce(t *testing.T) {
+	options := echoOf(t, lookupsOnly(func(version, _ string) any {
+		if version == "garbled" {
+			return "{"
+		}
+		return `{"instances":[{"address":"127.0.0.1","port":80}]}`
+	}))
+	filters := keeping(t, 1, "")
+	n := startHolding(t, filters, options("running"))
+	n.ask("s1", registry.DefaultSelect, request(""))
+	refuses(t, "an adapter below a filter", n.try(filters, options("garbled")), "fails for 10 of 10 names")
+}

@@ -117,19 +117,28 @@ func (c *Comparison) fault() string {
 
 // Failures describes those of the new version, beginning with "fails", or returns "".
 func (c *Comparison) Failures() string {
-	return cmp.Or(c.failures(true, c.Compared, "names"), c.failures(false, c.Requests, "requests"))
-}
-
-// failures describes those for names, or all others, of which so many were compared.
-func (c *Comparison) failures(ofNames bool, compared int, what string) string {
-	list := slices.DeleteFunc(slices.Clone(c.Differences), func(d Difference) bool { return ofNames != (d.Request == "") || d.Change != ChangeFails })
-	if len(list) == 0 {
-		return ""
+	var names, requests, calls []Difference
+	for _, d := range c.Differences {
+		switch {
+		case d.Change != ChangeFails:
+		case slices.Contains(c.Calls, d.Request):
+			calls = append(calls, d)
+		case d.Request != "":
+			requests = append(requests, d)
+		case !slices.ContainsFunc(names, func(other Difference) bool { return other.Key.Name == d.Key.Name }): // a name is asked in several ways
+			names = append(names, d)
+		}
 	}
-	if slices.Contains(c.Calls, list[0].Request) {
-		return "fails in a call that works in the running one: " + examples(list)
+	const some = "fails for %d of %d %s that the running one answers: %s"
+	switch {
+	case names != nil:
+		return fmt.Sprintf(some, len(names), c.Compared, "names", examples(names))
+	case requests != nil:
+		return fmt.Sprintf(some, len(requests), c.Requests, "requests", examples(requests))
+	case calls != nil:
+		return "fails in a call that works in the running one: " + examples(calls)
 	}
-	return fmt.Sprintf("fails for %d of %d %s that the running one answers: %s", len(list), compared, what, examples(list))
+	return ""
 }
 
 // Losses returns what the tallies have measured. It never returns nil, which stands for a release that measures none.
