@@ -25,7 +25,7 @@ func (c *Client) ForceReloadPlugin(ctx context.Context, name string) error {
 }
 
 // ReloadConfig makes the node read its configuration again. A *Problem of kind
-// "bad-config" lists the mistakes in it, and then nothing has changed.
+// "bad-config" lists the mistakes in it, and then only the access that it takes away has ended.
 //
 // It waits for a minute more than [Options].Timeout, and that time begins anew
 // while the node compiles a plugin. After a timeout, the reload may still take effect.

@@ -2732,7 +2732,7 @@ components:
       description: "`media-type`: the body does not say that it is application/json."
       content: *problem
     BadConfig:
-      description: "`bad-config`: nothing changed; the detail lists all mistakes."
+      description: "`bad-config`: the detail lists all mistakes. Nothing changed, unless it says that removed access has ended."
       content: *problem
     RateLimited:
       description: "`rate-limited`: too many requests, waiters or profiles."
@@ -3798,7 +3798,7 @@ components:
               outage: {type: boolean, description: "The former version fails these calls too, or the plugin is new and the failures are not its own. The registry may be down, or a setting may be wrong."}
               compiling: {type: string, description: The plugin that the member is compiling.}
               changes: {type: string, description: "The keys and entries that a reload changes, separated by commas."}
-              kept: {type: string, description: "Those that have not gone back, because that could restore access."}
+              kept: {type: string, description: "Those that have not gone back, because that could restore access. After a refusal, those in which access has ended all the same."}
               file_warnings: {type: integer, description: "How many warnings `edgecache check` has for the member's file."}
               entry_losses: {type: string, description: "A line for each mirror of which the reload makes entries on the member stale or useless."}
               trial: {$ref: "#/components/schemas/PluginTrial"}

@@ -13,6 +13,18 @@ import (
 
 var reloadParameters = parameterSet{once: []string{"force"}}
 
+// A WithdrawnError refuses a reload, although the access that the file takes away has ended.
+type WithdrawnError struct {
+	Keys []string // of the configuration
+	Why  error    // the reload is refused
+}
+
+func (e *WithdrawnError) Error() string {
+	return "the access that the file takes away in " + strings.Join(e.Keys, " and ") + " has ended all the same, and nothing else changed: " + e.Why.Error()
+}
+
+func (e *WithdrawnError) Unwrap() error { return e.Why }
+
 // readReload checks a request for a reload, and reports whether it asks to skip the
 // trial of plugins.
 func (c *call) readReload() (force bool, err error) {
@@ -40,6 +52,9 @@ func (s *Server) reload(c *call) error {
 	warnings, err := reload(s.base)
 	if err != nil {
 		s.logChange(c, "configuration reload refused", "error", err)
+		if _, hasWithdrawn := errors.AsType[*WithdrawnError](err); hasWithdrawn {
+			return problem.BadConfig.Because("%v", err)
+		}
 		return problem.BadConfig.Because("nothing changed: %v", err)
 	}
 	s.logChange(c, "configuration reloaded")

@@ -2,13 +2,12 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	httpd "github.com/edgecache/edgecache/http"
 	"github.com/edgecache/edgecache/internal/model/fault"
 	"github.com/edgecache/edgecache/node/config"
 	"github.com/edgecache/edgecache/plugins"
@@ -86,7 +85,7 @@ func (n *Node) reloadAll(ctx context.Context, force bool) (losses []string, _ er
 		n.reloads.noteRefused()
 		if keys := n.withdrawAccess(text); keys != nil {
 			n.reloads.override()
-			err = fmt.Errorf("%w\nthe access that the file takes away in %s has ended all the same", err, strings.Join(keys, " and "))
+			err = &httpd.WithdrawnError{Keys: keys, Why: err}
 		}
 		return nil, err
 	}

@@ -59,7 +59,7 @@ func (h rolloutHost) StageReload(ctx context.Context, q rollout.ReloadRequest) (
 	staged := rollout.Staged{Running: "configuration " + running.Hash(q.Key)}
 	err := r.stage(ctx, &staged)
 	if err != nil {
-		r.noteRefusal()
+		staged.Kept = r.noteRefusal()
 		return nil, staged, err
 	}
 	return r, staged, nil
@@ -174,11 +174,13 @@ func (r *clusterReload) conceal(public string, err error) error {
 	return errors.New(public + " (its log says why)")
 }
 
-func (r *clusterReload) noteRefusal() {
-	if !r.asked.DryRun && r.asked.Undo == "" {
-		r.node.reloads.noteRefused()
-		r.node.withdrawAccess(r.file)
+// noteRefusal returns the keys in which access has ended all the same.
+func (r *clusterReload) noteRefusal() (withdrawn []string) {
+	if r.asked.DryRun || r.asked.Undo != "" {
+		return nil
 	}
+	r.node.reloads.noteRefused()
+	return r.node.withdrawAccess(r.file)
 }
 
 // Switch implements [rollout.Reload].
@@ -292,7 +294,7 @@ func (r *clusterReload) End(result string) (kept []string, err error) {
 			return nil, r.conceal("it cannot go back, and runs the new configuration", err)
 		}
 	case r.asked.Undo == "":
-		n.withdrawAccess(r.file)
+		kept = n.withdrawAccess(r.file)
 	}
 	staysAsItWas := r.asked.Undo != "" && result != registry.RolloutDone
 	if !staysAsItWas && len(runs.Changes(file.Version)) > 0 {

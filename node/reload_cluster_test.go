@@ -166,3 +166,58 @@ func TestOneBadFileChangesNobodyAndItsSettingsStayOnItsMember(t *testing.T) {
 		t.Errorf("with a password that ends in a line break: %s", text)
 	}
 }
+
+// openPair starts two members. fileOf returns the text of a member's file, with other keys.
+func openPair(t *testing.T, keys string) (one, two fleetNode, fileOf func(n fleetNode, keys string) string) {
+	gossip := func(join string) string {
+		return fmt.Sprintf("gossip: {peer_listen: \"127.0.0.1:0\", join: [%s]}\n", join)
+	}
+	one = openFleetNode(t, "one", keys+gossip(""))
+	two = openFleetNode(t, "two", keys+gossip(one.Addrs().Peer))
+	for _, n := range []fleetNode{one, two} {
+		testkit.Until(t, "a cluster", func() bool { return n.gossip.Synced() && len(n.gossip.Peers()) == 1 && n.gossip.Peers()[0].Connected })
+	}
+	return one, two, func(n fleetNode, keys string) string {
+		if n.file == one.file {
+			return n.head + keys + gossip("")
+		}
+		return n.head + keys + gossip(one.Addrs().Peer)
+	}
+}
+
+func TestARefusedReloadSaysWhereATokenHasEnded(t *testing.T) {
+	t.Parallel()
+	tokens := func(names ...string) (text string) {
+		for _, name := range names {
+			text += fmt.Sprintf("{name: %s, sha256: %x, scopes: [read, admin]}, ", name, sha256.Sum256([]byte("the-token-of-"+name)))
+		}
+		return "http: {listen: \"127.0.0.1:0\", tokens: [" + text + "]}\n"
+	}
+	const mistake = "cache: {ttl: soon}\n"
+	keys, _ := laneKeys(t)
+	one, two, fileOf := openPair(t, tokens("a", "b", "c")+keys)
+	testkit.WriteFile(t, one.file, fileOf(one, tokens("a", "b")+keys))
+	testkit.WriteFile(t, two.file, fileOf(two, tokens("a", "b")+keys+mistake))
+	for _, want := range []string{"http.tokens", ""} { // the second reload has nothing left to end
+		for _, n := range one.reloadCluster(t, registry.RolloutRequest{}, "refused: two", nil).Nodes {
+			if n.Kept != want {
+				t.Errorf("%s keeps %q, want %q", n.Name, n.Kept, want)
+			}
+		}
+	}
+
+	testkit.WriteFile(t, two.file, fileOf(two, tokens("a")+keys+mistake))
+	for _, want := range []string{"the access that the file takes away in http.tokens has ended", "nothing changed"} {
+		req, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+two.Addrs().Admin+"/v1/config/reload", strings.NewReader("{}"))
+		req.Close, req.Header = true, http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer the-token-of-a"}}
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, _ := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if !strings.Contains(string(text), `"detail":"`+want) {
+			t.Errorf("%s, want %s", text, want)
+		}
+	}
+}

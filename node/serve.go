@@ -104,7 +104,7 @@ func (n *Node) follow(ctx context.Context, hangups <-chan os.Signal) {
 			err := n.reload(ctx)
 			n.audit.Add(hangup(err))
 			if err != nil {
-				n.log.Error("configuration not reloaded; nothing changed", "err", err)
+				n.log.Error("configuration not reloaded", "err", err)
 				continue
 			}
 			n.log.Info("configuration reloaded")

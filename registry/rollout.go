@@ -71,7 +71,7 @@ type RolloutNode struct {
 
 	// These are of a reload. They list keys and entries of the configuration, separated by commas, and never their values.
 	Changes string `json:"changes,omitempty"`
-	Kept    string `json:"kept,omitempty"` // what has not gone back, because that could give access back
+	Kept    string `json:"kept,omitempty"` // what has not gone back, or applies despite a refusal, because it may take access away
 
 	FileWarnings int `json:"file_warnings,omitempty"` // of a reload: how many warnings edgecache check has for the member's file
 

@@ -29,7 +29,7 @@ type Reload interface {
 	// Recheck repeats the failed calls of one of these plugins with its former module and settings.
 	Recheck(ctx context.Context, observed int) (Recheck, error)
 	// End takes the final state of the rollout. Unless that is done, a node that has switched
-	// goes back, and returns what it keeps of the new configuration.
+	// goes back. Switched or not, it returns what it keeps of the new configuration.
 	End(result string) (kept []string, err error)
 }
 

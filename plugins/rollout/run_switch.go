@@ -207,6 +207,7 @@ func (r *run) end(p *part, w wanted, result string) {
 	r.update(func() {
 		switch {
 		case p.report.State != registry.NodeSwitched:
+			p.report.Kept = cmp.Or(strings.Join(a.Kept, ", "), p.report.Kept)
 		case isRefusal(err) && r.reloads(): // it cannot go back, and will not try again
 			p.report.Error = err.Error()
 		case err != nil:

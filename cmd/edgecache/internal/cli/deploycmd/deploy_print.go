@@ -238,17 +238,19 @@ func outcome(n *registry.RolloutNode) string {
 
 // printEnd prints how a rollout has ended, and returns an error if it has failed.
 func printEnd(g *cli.Globals, r *registry.Rollout) error {
-	var failure error
 	switch r.State {
 	case registry.RolloutTried:
 		return printResult(g, r, "dry run: nothing changed")
 	case registry.RolloutDone:
 		return printResult(g, r, fmt.Sprintf("%s runs %s (sequence %d)", r.Plugin, newVersions(r), r.Sequence))
 	case registry.RolloutUndone:
-		failure = errors.New("the rollout was undone: " + cleanLines(r.Error))
-	default:
-		failure = errors.New("nothing changed: " + cleanLines(r.Error))
+		return printFailure(g, r, errors.New("the rollout was undone: "+cleanLines(r.Error)))
 	}
+	return printFailure(g, r, errors.New("nothing changed: "+cleanLines(r.Error)))
+}
+
+// printFailure returns the failure of a rollout, and prints its report if the output is JSON.
+func printFailure(g *cli.Globals, r *registry.Rollout, failure error) error {
 	if g.Output == "json" {
 		return errors.Join(g.PrintJSON(r), failure)
 	}

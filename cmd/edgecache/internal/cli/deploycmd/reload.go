@@ -41,10 +41,43 @@ func ReloadCluster(g *cli.Globals, cmd *cobra.Command, r registry.RolloutRequest
 			return printResult(g, &report, "the reload that was under way is undone")
 		case report.State == registry.RolloutDone:
 			defer printWarnings(g.Stderr, &report)
+			if !r.Undo && !slices.ContainsFunc(report.Nodes, func(n registry.RolloutNode) bool { return n.Changes != "" }) {
+				versions, _ := c.PluginVersions(cmd.Context()) // the reload has succeeded, even if the node tells no more
+				printOverrides(g.Stderr, versions)
+			}
 			return endReload(g, &report, r.Undo)
+		case !r.Undo && withdrawals(&report) != "":
+			return printFailure(g, &report, errors.New(withdrawals(&report)+", and nothing else changed: "+cleanLines(report.Error)))
 		}
 		return printEnd(g, &report)
 	})
+}
+
+// printOverrides names the deployed plugins, which explain why an edit of a module's file has changed nothing.
+func printOverrides(w io.Writer, versions []registry.PluginVersion) {
+	told := map[string]bool{}
+	for _, v := range versions {
+		if v.From == "deploy" && !told[v.Plugin] {
+			told[v.Plugin] = true
+			fmt.Fprintln(w, term.Clean(fmt.Sprintf("note: the deployed version of %s overrides the module of the files; edgecache plugin rollback %[1]s --to-file ends that", v.Plugin)))
+		}
+	}
+}
+
+// withdrawals says which access has ended although a reload is refused, or is "".
+func withdrawals(r *registry.Rollout) string {
+	var members, keys []string
+	for _, n := range r.Nodes {
+		if n.Kept != "" {
+			members = append(members, n.Name)
+			keys = append(keys, strings.Split(n.Kept, ", ")...)
+		}
+	}
+	if r.State != registry.RolloutRefused || members == nil {
+		return ""
+	}
+	slices.Sort(keys)
+	return term.Clean("the reload is refused; the access that the files take away in " + strings.Join(slices.Compact(keys), " and ") + " has ended all the same on " + strings.Join(members, ", "))
 }
 
 // endReload prints a confirmed reload, and returns an error if it has left members out.

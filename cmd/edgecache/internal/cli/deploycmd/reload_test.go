@@ -60,3 +60,22 @@ func TestAQuickReloadStillNamesWhoHasSwitchedAndWhoseFileHasWarnings(t *testing.
 		t.Error(got)
 	}
 }
+
+func TestARefusedReloadNamesTheAccessThatHasEnded(t *testing.T) {
+	r := &registry.Rollout{State: registry.RolloutRefused, Nodes: []registry.RolloutNode{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
+	if got := withdrawals(r); got != "" {
+		t.Errorf("without a removed token: %s", got)
+	}
+	r.Nodes[0].Kept, r.Nodes[2].Kept = "http.tokens, admin.tokens", "http.tokens"
+	if got := withdrawals(r); !strings.HasSuffix(got, "in admin.tokens and http.tokens has ended all the same on a, c") {
+		t.Error(got)
+	}
+}
+
+func TestAReloadNamesEachDeployedPluginOnce(t *testing.T) {
+	var out strings.Builder
+	printOverrides(&out, []registry.PluginVersion{{Node: "a", Plugin: "apps", From: "file"}, {Node: "a", Plugin: "hide", From: "deploy"}, {Node: "b", Plugin: "hide", From: "deploy"}})
+	if got := out.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "version of hide overrides") {
+		t.Error(got)
+	}
+}
