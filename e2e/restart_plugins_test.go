@@ -213,3 +213,41 @@ func TestAnAdapterThatIsReloadedInAnOutageFollowsTheRegistryAfterIt(t *testing.T
 	n.givesApps(0)
 	n.reportsLoss("", true)
 }
+
+func TestAVersionThatFailsItsTrialIsNeitherAStandardNorAFallback(t *testing.T) {
+	testkit.WithoutRace(t) // each node compiles two engines
+	t.Parallel()
+	d := newAppRegistry(t)
+	all := startNodes(t, 2, d.sections(goodSettings))
+	for _, n := range all {
+		n.reportsLoss("", true)
+		n.givesApps(1)
+	}
+	first, module := all[0], filepath.Join(d.dir, "depot.js")
+	startBad := func() { // it loses the former names and has others, which the former version would lose in turn
+		testkit.WriteFile(t, module, strings.Replace(depotScript, "name, instances", `name: name + "-x", instances`, 1))
+		d.restart(first, goodSettings)
+		first.reportsLoss("depot", false)
+	}
+
+	startBad()
+	testkit.WriteFile(t, module, "no script")
+	d.restart(first, goodSettings)
+	first.reportsLoss("", true)
+	first.givesApps(1)
+
+	for _, path := range []string{"/v1/config/reload", "/v1/plugins/depot/reload"} {
+		startBad()
+		testkit.WriteFile(t, module, depotScript)
+		if a := first.ask(http.MethodPost, path, ""); a.status != http.StatusOK {
+			t.Fatalf("%s has the status %d", path, a.status)
+		}
+		first.reportsLoss("", true)
+		first.givesApps(1)
+	}
+
+	startBad() // a reload that is no better is still judged by the witness
+	testkit.WriteFile(t, module, strings.Replace(depotScript, "config.health", `"critical"`, 1))
+	first.ask(http.MethodPost, "/v1/config/reload", "")
+	testkit.Until(t, "the witness judges the next version", func() bool { return strings.Contains(first.reportsLoss("depot", false), "critical") })
+}

@@ -181,7 +181,8 @@ func (n *Node) newBase(cfg *config.Config) (err error) {
 	}
 	err = n.startWithRetries(cfg, guest.KindFilter, func(cfg *config.Config) (err error) {
 		o := n.pluginOptions(cfg)
-		o.Download.Once = true // a plugin that has a last copy starts at once
+		o.Download.Once = true  // a plugin that has a last copy starts at once
+		o.AwaitsApproval = true // see [Node.newTrials]
 		n.plugins, err = plugins.NewHost(cfg.Filters, o)
 		return err
 	})

@@ -236,7 +236,7 @@ func (h rolloutHost) Stage(ctx context.Context, name, module string, try bool) (
 
 // Comparison implements [rollout.Host].
 func (h rolloutHost) Comparison() rollout.Comparison {
-	former := h.trials.Running()
+	former := h.trials.Standard()
 	return func(ctx context.Context, limit loss.Limit, tell func(rollout.Finding)) {
 		h.trials.Observe(ctx, former, limit, func(f trial.Finding) {
 			told := rollout.Finding{Doubted: f.Doubted}

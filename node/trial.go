@@ -26,6 +26,7 @@ func (n *Node) newTrials() {
 	n.trials = trial.New(trial.Options{Cache: n.cache, Plugins: n.plugins, Logger: n.log, Expr: expr})
 	n.trials.Follow(n.registries(n.config, n.sources))
 	if n.gossip == nil {
+		n.plugins.Approve()
 		return
 	}
 	o := trial.StartOptions{Members: n.gossip, Hashes: n.keyedHashes()}

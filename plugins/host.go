@@ -25,6 +25,8 @@ type HostOptions struct {
 	Logger  *slog.Logger   // nil: discard
 
 	OnCompile func(plugin string) (done func()) // see [guest.Cache]
+	// AwaitsApproval keeps a later start from falling back on the modules that run, until [Host.Approve].
+	AwaitsApproval bool
 }
 
 // A Host runs the plugins of a configuration. It has its filters from the
@@ -55,6 +57,9 @@ func NewHost(list []filter.Options, o HostOptions) (*Host, error) {
 	}
 	c := guest.NewCache(o.Dir, o.Compile, o.Options, o.Logger)
 	c.OnCompile = o.OnCompile
+	if o.AwaitsApproval {
+		c.HoldLasts()
+	}
 	h := &Host{
 		cache: c, filters: filter.NewChain(c, o.Logger), adapters: adapter.NewSet(c, o.Values, o.Logger),
 		logger: o.Logger, staged: map[string][]string{}, ended: make(chan struct{}), idled: make(chan struct{}),
@@ -68,6 +73,9 @@ func NewHost(list []filter.Options, o HostOptions) (*Host, error) {
 	go h.idle()
 	return h, nil
 }
+
+// Approve says that the modules of the start have passed their trial, or need none. See [HostOptions.AwaitsApproval].
+func (h *Host) Approve() { h.cache.ReleaseLasts() }
 
 // Filters returns the filters that run, for [registry.Answerer].
 func (h *Host) Filters() []registry.NamedFilter { return h.filters.Running() }

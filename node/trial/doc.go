@@ -16,6 +16,8 @@
 //     against a registry that works. If the former version gets no answer, nothing is known.
 //   - A loss counts once it has shown in several rounds, for each of which the registry was asked anew. So
 //     a change in the registry counts for neither side.
+//   - A version that has not passed its trial after a start is no standard for the next one, and no
+//     later start falls back on it.
 //   - A trial holds nothing back. It refuses a change, undoes it, or keeps a member unready.
 //   - Reports name the attributes of a request, and never their values.
 //

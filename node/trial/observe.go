@@ -28,7 +28,7 @@ type Finding struct {
 // Failures of the running version do not count, since a rollout counts those of all requests. Nor do a guard's refusals.
 func (t *Trials) Observe(ctx context.Context, former *Setup, limit loss.Limit, tell func(Finding)) {
 	next, began := t.Running(), time.Now()
-	all := changesBetween(former, next)
+	all := comparableChanges(former, next)
 	if len(all) == 0 {
 		return
 	}

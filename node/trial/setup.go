@@ -18,6 +18,8 @@ type Setup struct {
 	Registries []cache.Registry // in their order; their sources do not count
 	Adapters   []adapter.Options
 	Filters    []filter.Options // and the handlers
+
+	unproven changes // see [Trials.Standard]
 }
 
 // Next returns the setup after a reload. Registries of type wasm keep their adapters unless loaded has others.
@@ -157,6 +159,18 @@ func changesBetween(former, next *Setup) changes {
 	return changesTo(next, slices.Collect(maps.Keys(was)), func(e entry) bool {
 		return was[e] != is[e] || e.Kind == guest.KindFilter && overtakes(e.Name)
 	})
+}
+
+// comparableChanges returns the changes between two setups that the former one can judge. A plugin that has not passed
+// its own trial is no standard for its successor, and spoils the answers by which other adapters and filters
+// are judged. So if such a plugin changes or goes, only handlers are left, and the witness judges the rest.
+func comparableChanges(former, next *Setup) changes {
+	list := changesBetween(former, next)
+	was, is := former.digests(), next.digests()
+	if slices.ContainsFunc(former.unproven, func(c change) bool { return was[c.entry] != is[c.entry] }) {
+		return list.ofKind(guest.KindHandler)
+	}
+	return list
 }
 
 func (list changes) ofKind(kind string) changes {

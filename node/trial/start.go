@@ -95,8 +95,21 @@ func NewStart(t *Trials, o StartOptions) *Start {
 	if list := s.changesSince(s.versions, t.Running()); isReadable && len(list) > 0 {
 		s.onTrial, s.standing = true, standing{unready: true, plugin: list[0].Name}
 	}
+	t.start = s
 	s.Follow()
 	return s
+}
+
+// unproven returns the plugins of a setup that still await the verdict of a witness. s may be nil.
+func (s *Start) unproven(of *Setup) changes {
+	if s == nil {
+		return nil
+	}
+	former, now, _ := s.state()
+	if !now.unready && now.witness == "" { // a ready member that has found no witness may never get a verdict
+		return nil
+	}
+	return s.changesSince(former, of)
 }
 
 // hashes returns those of the adapters and filters of a setup. Handlers are never on trial, since to refuse
@@ -134,7 +147,8 @@ func versionsOf(list []versions, e entry) versions {
 	return versions{}
 }
 
-// Follow notes the running setup for the next start, unless the member is on trial. The node calls it after each change.
+// Follow notes the running setup and its modules for the next start, unless the member is on trial.
+// The node calls it after each change.
 func (s *Start) Follow() {
 	s.saving.Lock()
 	defer s.saving.Unlock()
@@ -142,6 +156,7 @@ func (s *Start) Follow() {
 	if onTrial {
 		return
 	}
+	s.trials.Plugins.Approve()
 	list := []versions{}
 	hashes := s.hashes(s.trials.Running())
 	for _, e := range slices.SortedFunc(maps.Keys(hashes), compareEntries) {
@@ -285,7 +300,7 @@ func (s *Start) judge(a *attempt, before standing) {
 	}
 	a.screen(s.ctx)
 	a.round(s.ctx)
-	if s.ctx.Err() != nil || a.witness.isSilent {
+	if s.ctx.Err() != nil || a.witness.isSilent || a.setup != s.trials.Running() { // the round says nothing about a reload's plugins
 		return
 	}
 	now := standing{plugin: a.changes[0].Name, witness: a.witness.peer.Name}

@@ -35,6 +35,7 @@ type Trials struct {
 	Options
 	sampler sampler
 	running atomic.Pointer[Setup]
+	start   *Start // nil: the node is no member; [NewStart] sets it before the node runs
 }
 
 // New returns the trials of a node. [Trials.Follow] must be called before the other methods.
@@ -61,6 +62,14 @@ func (t *Trials) Follow(registries []cache.Registry) {
 // Running returns the setup that runs. Nobody changes it.
 func (t *Trials) Running() *Setup { return t.running.Load() }
 
+// Standard returns the setup that runs as the former one of a comparison. It knows which of its plugins are
+// still on trial after the start.
+func (t *Trials) Standard() *Setup {
+	s := *t.Running()
+	s.unproven = t.start.unproven(&s)
+	return &s
+}
+
 // Note is [registry.Answerer.Found]. It keeps some requests for later trials.
 func (t *Trials) Note(q *registry.Query, rec *registry.Record) { t.sampler.note(q, rec) }
 
@@ -70,8 +79,8 @@ func (t *Trials) Resample() { t.sampler.table.Reopen() }
 // Try compares a setup with the one that runs, and returns a comparison for each plugin that changes. Nothing
 // of that is served or stored. A setup that does not start has none, since whoever applies it reports the error.
 func (t *Trials) Try(ctx context.Context, next *Setup) (found []guest.Comparison) {
-	former := t.Running()
-	list := changesBetween(former, next)
+	former := t.Standard()
+	list := comparableChanges(former, next)
 	var handlers []guest.Comparison
 	var both sync.WaitGroup
 	both.Go(func() { handlers = t.compareHandlers(ctx, former, next, list) })

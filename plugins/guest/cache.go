@@ -63,6 +63,7 @@ type Cache struct {
 	ready     bool       // the directory exists, and its owner was checked
 	temporary bool
 	lasts     map[string]bool // the plugins that ran, see last.go
+	held      heldLasts       // see Cache.HoldLasts; nil: modules are kept at once
 	missing   []Source        // see Cache.EndStart
 	spared    []Source        // their downloads stay, although they do not run
 	rehearsed []string        // the entries that the compiler has passed without keeping anything

@@ -48,9 +48,39 @@ func (c *Cache) KeepLast(s Source, m *Module) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lasts[s.entry()] = true
-	if err := c.writeLast(filepath.Join(c.dir+lastSuffix, s.entry()), files); err != nil {
-		c.logger.Warn("plugins: a module is not kept, on which a later start could fall back", s.Kind, s.Name, "err", err)
+	if c.held != nil {
+		c.held[s.entry()] = files
+		return
 	}
+	c.keepLast(s.entry(), files)
+}
+
+// keepLast writes the files of a plugin's module. mu must be held.
+func (c *Cache) keepLast(entry string, files map[string][]byte) {
+	if err := c.writeLast(filepath.Join(c.dir+lastSuffix, entry), files); err != nil {
+		c.logger.Warn("plugins: a module is not kept, on which a later start could fall back", "plugin", entry, "err", err)
+	}
+}
+
+// heldLasts are the files of modules that run but have not passed their trial, by [Source.entry].
+type heldLasts map[string]map[string][]byte
+
+// HoldLasts makes [Cache.KeepLast] leave the disk as it is until [Cache.ReleaseLasts]. A start runs its
+// modules before their trial, and a later start must not fall back on one that has failed it.
+func (c *Cache) HoldLasts() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.held = heldLasts{}
+}
+
+// ReleaseLasts keeps the modules that were held back, and from now on each module at once.
+func (c *Cache) ReleaseLasts() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for entry, files := range c.held {
+		c.keepLast(entry, files)
+	}
+	c.held = nil
 }
 
 // writeLast makes dir contain exactly these files.

@@ -30,6 +30,9 @@ func (c *Cache) Retain(s Source, running *Module) *Module {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	read := func(name string) []byte {
+		if files, isHeld := c.held[s.entry()]; isHeld {
+			return files[name]
+		}
 		if text, err := os.ReadFile(filepath.Join(c.dir+lastSuffix, s.entry(), name)); err == nil {
 			return text
 		}

@@ -44,6 +44,9 @@ func (c *Cache) KeepRefusal(of *Comparison, why error) {
 	text, _ := json.Marshal(refusal{Why: why.Error(), Running: of.running.SHA256}) // strings cannot fail
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if entry := of.Candidate.Source.entry(); c.held[entry] != nil { // it has served as the standard, and the refusal names it
+		c.keepLast(entry, c.held[entry])
+	}
 	if err := os.WriteFile(c.refusalPath(of.Candidate), text, 0o600); err != nil {
 		c.logger.Warn("plugins: a refusal is not kept, so the refused version would run after a restart", of.Kind, of.Name, "err", err)
 	}
