@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -37,6 +38,20 @@ type Select struct {
 	Zone    string
 	Port    string // the endpoint with this name becomes the main one; instances without it are left out
 	Expr    Expr   // nil: none
+
+	// LaterTags must all match too, in any case. [Select.Apply] ignores them, because the frontend
+	// applies them to what the filters leave. A trial of plugins does the same.
+	LaterTags []string
+}
+
+// HasLaterTags reports whether an instance has all of [Select.LaterTags].
+func (s *Select) HasLaterTags(in *Instance) bool {
+	for _, want := range s.LaterTags {
+		if !slices.ContainsFunc(in.Tags, func(tag string) bool { return strings.EqualFold(tag, want) }) {
+			return false
+		}
+	}
+	return true
 }
 
 // DefaultSelect keeps the instances that can serve traffic: those with health

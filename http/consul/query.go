@@ -115,7 +115,7 @@ func (q *query) block(c face.Call) (err error) {
 type narrowing struct{ tag, passing bool }
 
 // narrow notes the tags that an instance must have, and tells the lookups which
-// health counts. The lookups do not look at tags, because Consul ignores their
+// health counts. The lookups leave the tags for later, because Consul ignores their
 // case.
 func (q *query) narrow(c face.Call, by narrowing) error {
 	q.routes = by.tag
@@ -124,7 +124,7 @@ func (q *query) narrow(c face.Call, by narrowing) error {
 			q.tags = append(q.tags, tag)
 		}
 	}
-	s := registry.Select{Health: registry.HealthMaintenance}
+	s := registry.Select{Health: registry.HealthMaintenance, LaterTags: q.tags}
 	if text, ok := c.Query("passing"); ok && by.passing {
 		passing, err := strconv.ParseBool(text)
 		if text != "" && err != nil {
@@ -149,12 +149,8 @@ func cut(pair string) (key, value string) {
 
 // tagged reports whether an instance has all tags of the query.
 func (q *query) tagged(in *registry.Instance) bool {
-	for _, want := range q.tags {
-		if !hasTag(in.Tags, want) {
-			return false
-		}
-	}
-	return true
+	s := registry.Select{LaterTags: q.tags}
+	return s.HasLaterTags(in)
 }
 
 func hasTag(tags []string, want string) bool {

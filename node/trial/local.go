@@ -59,6 +59,7 @@ func (l *local) ask(ctx context.Context, questions []question) []answer {
 // filter narrows an answer to what the client gets, and reports whether a filter has used up its time.
 func (l *local) filter(ctx context.Context, q *question, a *answer) (overran bool) {
 	s := registry.Select{Health: q.Selectors.Health, Tags: q.Selectors.Tags, Version: q.Selectors.Version, Zone: q.Selectors.Zone, Port: q.Selectors.Port}
+	s.LaterTags = q.Selectors.LaterTags
 	if q.Selectors.Expr != "" {
 		var err error
 		if s.Expr, err = l.expr(ctx, q.Selectors.Expr); err != nil {

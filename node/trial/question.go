@@ -60,6 +60,8 @@ type selectors struct {
 	Zone    string          `json:"zone,omitempty"`
 	Port    string          `json:"port,omitempty"`
 	Expr    string          `json:"expr,omitempty"`
+
+	LaterTags []string `json:"later_tags,omitempty"`
 }
 
 func selectorsOf(s *registry.Select) selectors {
@@ -70,6 +72,9 @@ func selectorsOf(s *registry.Select) selectors {
 	for _, tag := range s.Tags {
 		kept.Tags = append(kept.Tags, strings.Clone(tag))
 	}
+	for _, tag := range s.LaterTags {
+		kept.LaterTags = append(kept.LaterTags, strings.Clone(tag))
+	}
 	if s.Expr != nil {
 		kept.Expr = strings.Clone(s.Expr.Text())
 	}
@@ -77,7 +82,7 @@ func selectorsOf(s *registry.Select) selectors {
 }
 
 func (s *selectors) names() (names []string) {
-	for name, has := range map[string]bool{"tag": len(s.Tags) > 0, "version": s.Version != "", "zone": s.Zone != "", "port": s.Port != "", "filter": s.Expr != ""} {
+	for name, has := range map[string]bool{"tag": len(s.Tags)+len(s.LaterTags) > 0, "version": s.Version != "", "zone": s.Zone != "", "port": s.Port != "", "filter": s.Expr != ""} {
 		if has {
 			names = append(names, "selector "+name)
 		}

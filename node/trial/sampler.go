@@ -67,6 +67,9 @@ func (s *sampler) kindOf(q *registry.Query, rec *registry.Record, wanted *attrib
 	for _, tag := range q.Select.Tags {
 		hash = s.mix(hash, tag)
 	}
+	for _, tag := range q.Select.LaterTags {
+		hash = s.mix(hash+1, tag)
+	}
 	if q.Select.Expr != nil {
 		hash = s.mix(hash, q.Select.Expr.Text())
 	}

@@ -160,6 +160,8 @@ func TestAnAdapterIsJudgedByWhatTheSelectorsAndFiltersLeave(t *testing.T) {
 		{"eu", registry.Select{Tags: []string{"http"}}, ""},
 		{"eu", registry.Select{Zone: "eu"}, "loses 1 of 1 requests with selector zone, header x-tenant"},
 		{"http", registry.Select{Tags: []string{"http"}}, "loses 1 of 1 requests with selector tag, header x-tenant"},
+		{"eu", registry.Select{LaterTags: []string{"HTTP"}}, ""},
+		{"http", registry.Select{LaterTags: []string{"HTTP"}}, "loses 1 of 1 requests with selector tag, header x-tenant"},
 		{"1", registry.Select{Version: "1"}, "loses 1 of 1 requests with selector version, header x-tenant"},
 		{"shop", registry.Select{}, "registry echo: in its trial"},
 	} {

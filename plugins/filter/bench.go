@@ -124,7 +124,9 @@ func (b *Bench) serve(rec *registry.Record, s *registry.Select, client registry.
 	got = &registry.Record{Versions: rec.Versions, Metadata: rec.Metadata, Document: rec.Document}
 	out.Selection.Expand(out.Record)
 	for _, pick := range out.Selection.Picks {
-		got.Instances = append(got.Instances, out.Record.Instances[pick])
+		if in := &out.Record.Instances[pick]; s.HasLaterTags(in) {
+			got.Instances = append(got.Instances, *in)
+		}
 	}
 	for _, f := range b.filters {
 		if !f.options.Covers(rec.Key) {
