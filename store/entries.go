@@ -175,7 +175,7 @@ func (s *Store) newWrite(put []*registry.Stored, confirm []registry.Confirmed, d
 		return nil, err
 	}
 	defer s.endRead(d, &err)
-	w = &write{d: d, batch: d.db.NewBatch(), changes: d.changes.Load(), sweptTo: d.sweptTo.Load()}
+	w = &write{d: d, db: d.db, batch: d.db.NewBatch(), changes: d.changes.Load(), sweptTo: d.sweptTo.Load()}
 	find, err := newFinder(d.db)
 	if err != nil {
 		return nil, err
@@ -188,6 +188,7 @@ func (s *Store) newWrite(put []*registry.Stored, confirm []registry.Confirmed, d
 // of it.
 type write struct {
 	d        *directory
+	db       *pebble.DB // of the batch; a directory that opens in a shortage gets another one later
 	batch    *pebble.Batch
 	put, del []seen
 	changes  uint64            // of d, before build looked entries up
@@ -294,7 +295,7 @@ func (w *write) add(r *round) error {
 	}
 	r.usePosition(w.position)
 	r.index = max(r.index, w.index)
-	if r.d == w.d && r.batch.Empty() {
+	if r.d.db == w.db && r.batch.Empty() { // Pebble takes only its own batches
 		r.batch, w.batch = w.batch, r.batch
 		return nil
 	}

@@ -118,3 +118,23 @@ func TestAShortageThatOutlastsAProcessCostsNoDirectory(t *testing.T) {
 		})
 	}
 }
+
+func TestAWriteThatIsBuiltBeforeTheOpeningEndsCostsNoDirectory(t *testing.T) {
+	t.Parallel()
+	var f faults
+	disk := closedWithData(t)
+	f.on(shortages["space"])
+	s := openOn(t, f.over(disk), testDir)
+	w, err := s.newWrite([]*registry.Stored{testEntry("b", s.Position()+1, 10)}, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.off()
+	if err := s.commitAlone(w.add); err != nil {
+		t.Error(err)
+	}
+	if e, err := getName(t, s, "b"); e == nil || err != nil {
+		t.Errorf("the new entry: %v, %v", e, err)
+	}
+	mustBeWhole(t, s)
+}
