@@ -198,10 +198,15 @@ func (n *node) kill() {
 	n.process.Kill()
 }
 
-func (n *node) reload() {
+func (n *node) reload() { n.reloadBy("/v1/config/reload") }
+
+// forceReload is for a change that takes answers from clients on purpose, which the trial of plugins would refuse.
+func (n *node) forceReload() { n.reloadBy("/v1/config/reload?force=true") }
+
+func (n *node) reloadBy(path string) {
 	n.run.note("%s reloads", n.name)
 	n.configure()
-	n.run.must(n.manage(http.MethodPost, "/v1/config/reload", nil, nil))
+	n.run.must(n.manage(http.MethodPost, path, nil, nil))
 }
 
 // manage asks the admin port.

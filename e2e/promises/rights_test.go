@@ -144,7 +144,7 @@ func (r *run) filter(n *node) {
 	apply := func(module, name string) {
 		n.filter = object{"name": "hide", "plugin": filepath.Join(modules, module), "manifest": filepath.Join(modules, "hostile.yaml"),
 			"services": []string{name}, "may": []string{"drop", "reorder", "deny"}, "min_keep": 0, "on_failure": "closed"}
-		n.reload()
+		n.forceReload()
 	}
 	refuses, drops := "verdict-deny.wasm", "verdict-none.wasm"
 	if r.driver.kind != service { // other kinds are served without their instances too
