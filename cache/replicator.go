@@ -568,13 +568,14 @@ func (rp *replicator) rebalanced() bool {
 	}
 	table, synced := rp.opts.Members.Ownership(), rp.cluster.Synced()
 	listed := table.Keeps(table.Own().ID)
+	oneIsDue := rp.hasRoomAgain()
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
 	own := rp.plan.rebalanced && !rp.plan.overflowed && rp.plan.table.Roster() == table.Roster()
 	if rp.leaving.Load() {
 		return own && !listed
 	}
-	return own && synced && listed && table.Rebalanced()
+	return own && synced && listed && !oneIsDue && table.Rebalanced()
 }
 
 // awaitQueued waits for the responses that are queued by now, and reports whether ctx has left time for that.

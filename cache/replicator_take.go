@@ -492,12 +492,23 @@ func (rp *replicator) noteLackOfRoom() {
 // roomSettles is how long there must be room before the members are asked for the copies that have found none.
 const roomSettles = 30 * time.Second
 
-// regainedRoom reports once that a twentieth of the disk has become idle since a copy last found no room, or lost it.
+// hasRoomAgain reports whether a twentieth of the disk has become idle since a copy last found no room, or lost it.
+func (rp *replicator) hasRoomAgain() bool {
+	rp.intake.mu.Lock()
+	defer rp.intake.mu.Unlock()
+	return rp.hasRoomAgainLocked()
+}
+
+func (rp *replicator) hasRoomAgainLocked() bool {
+	return rp.intake.lacked && rp.idleRoom()-rp.intake.lackedWith > rp.bodies.Room()/20
+}
+
+// regainedRoom reports once that the member has room again, and that this has settled.
 func (rp *replicator) regainedRoom() bool {
 	in := &rp.intake
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if !in.lacked || rp.now()-in.lackedAt < roomSettles || rp.idleRoom()-in.lackedWith <= rp.bodies.Room()/20 {
+	if rp.now()-in.lackedAt < roomSettles || !rp.hasRoomAgainLocked() {
 		return false
 	}
 	in.lacked = false

@@ -246,6 +246,18 @@ func TestAMemberThatReturnsGetsWhatItHasMissed(t *testing.T) {
 	}
 }
 
+func TestCopiesSettleOnlyWhenThoseThatAFullDiskHasLostAreBack(t *testing.T) {
+	withDisks(t, 2, nil, func(d disks) {
+		files, filled := d.fetch("file", filesAFull/2, 1), d.net.members[1]
+		filled.full.Store(true)
+		filled.running.Bodies().Trim()
+		d.pass(2 * time.Second)
+		filled.full.Store(false)
+		d.settle()
+		d.wantCopies(2, files)
+	})
+}
+
 func TestARestartKeepsWhatWasYetToBeOffered(t *testing.T) {
 	withDisks(t, 3, roomy, func(d disks) {
 		var missed []string
