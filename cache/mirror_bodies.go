@@ -346,7 +346,7 @@ func (t *transfer) Close() error {
 	return body.Close()
 }
 
-// open asks the other node for the rest. A leaf has nobody else to turn to, and may have to wait for its link.
+// open asks the other node for the rest. A leaf may have to wait for its link.
 func (t *transfer) open(ctx context.Context) (io.ReadCloser, error) {
 	if t.holders == nil {
 		return nil, bodies.ErrMissing
@@ -365,19 +365,29 @@ func (t *transfer) resume(before io.Reader) (io.ReadCloser, error) {
 	if err == nil {
 		return rest, nil
 	}
+	if via, onLeaf := t.up.mirror.route.(parentRoute); onLeaf && t.up.Origin == nil {
+		if rest, err := t.fromNextParent(via); err == nil {
+			return rest, nil
+		}
+	}
 	ctx, cancel := context.WithTimeout(t.ctx, t.up.Timeout)
 	defer cancel()
-	if origin := t.up.Origin; origin != nil {
-		return origin.Resume(ctx, t.rec, t.at, before)
+	switch {
+	case t.up.Origin != nil:
+		return t.up.Origin.Resume(ctx, t.rec, t.at, before)
+	case t.up.parentSource != nil && t.opts.Resume != nil:
+		return t.opts.Resume(ctx, t.rec, t.at)
 	}
-	via, ok := t.up.mirror.route.(parentRoute)
-	if !ok {
-		return nil, err
-	}
-	// The next parent gets the body from a member or the origin when it is asked for the record.
+	return nil, err
+}
+
+// fromNextParent asks for the record first, which makes that parent get the body from a member or the origin.
+func (t *transfer) fromNextParent(via parentRoute) (io.ReadCloser, error) {
+	ctx, cancel := context.WithTimeout(t.ctx, t.up.Timeout)
+	defer cancel()
 	a, failed := via.ask(ctx, t.up, t.up.question(ctx, t.rec.Key))
 	if failed != nil || !mirror.SameBytes(t.rec, a.Record) {
-		return nil, err
+		return nil, bodies.ErrMissing
 	}
 	t.rec = a.Record
 	return t.open(ctx)

@@ -53,6 +53,10 @@ type Options struct {
 	// It serves only the status, and must not wait. It may be nil.
 	Refusal func(mirror string) error `yaml:"-"`
 
+	// Resume returns the body of a record from an offset on, for a leaf that has lost its parents in the middle
+	// of it. ctx has the ticket, and bounds only the head of the response. It may be nil.
+	Resume func(ctx context.Context, rec *registry.Record, offset int64) (io.ReadCloser, error) `yaml:"-"`
+
 	// Invalidated hears of each invalidation before it is logged, for copies that are kept outside the
 	// cache. It must neither keep nor change inv. It may be nil.
 	Invalidated func(inv *registry.Invalidation) `yaml:"-"`

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"net"
@@ -310,6 +311,15 @@ func (m *mirrors) refusal(name string) error {
 		return s.Refusal()
 	}
 	return nil
+}
+
+// resume is [cache.Options.Resume].
+func (m *mirrors) resume(ctx context.Context, rec *registry.Record, offset int64) (io.ReadCloser, error) {
+	s := m.server(rec.Key.Registry)
+	if s == nil {
+		return nil, fmt.Errorf("this node does not serve the mirror %s", rec.Key.Registry)
+	}
+	return s.Resume(ctx, rec, offset)
 }
 
 // respell is [cache.Options.Respell]. A purge names a URL as clients write it, and a rule may

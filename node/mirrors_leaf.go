@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -40,6 +41,10 @@ func (why nowhere) Pass(context.Context, mirror.Passed) (*outbound.Reply, error)
 
 func (nowhere) Steers(context.Context, *mirror.Options, mirror.Sender) (bool, error) {
 	return false, nil
+}
+
+func (why nowhere) Resume(context.Context, *registry.Record, int64, io.Reader) (io.ReadCloser, error) {
+	return nil, mirror.NotSentError(why)
 }
 
 func (nowhere) Refusal() error { return nil }

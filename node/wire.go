@@ -43,7 +43,8 @@ func (n *Node) answerer() *registry.Answerer {
 func (n *Node) cacheOptions(cfg *config.Config, regs []cache.Registry) cache.Options {
 	o := cfg.Cache
 	o.Registries, o.Node, o.ReadyAfter = regs, cfg.Node.Name, cfg.Node.ReadyAfter
-	o.Logger, o.Trace, o.Respell, o.Refusal = n.log, n.tracing.trace, n.mirrors.respell, n.mirrors.refusal
+	o.Logger, o.Trace = n.log, n.tracing.trace
+	o.Respell, o.Refusal, o.Resume = n.mirrors.respell, n.mirrors.refusal, n.mirrors.resume
 	o.Invalidated = n.invalidated
 	if h := n.freezes.History; h != nil {
 		o.Replaced, o.SpotChecks = h.Replaced, h.IsOn

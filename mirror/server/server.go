@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"hash/maphash"
+	"io"
 	"log/slog"
 	"net/netip"
 	"slices"
@@ -36,10 +37,18 @@ type Upstream interface {
 	Pass(ctx context.Context, r mirror.Passed) (*outbound.Reply, error)
 	// Steers reports whether filters send a client's read to other servers than the fetch of its copy.
 	Steers(ctx context.Context, naming *mirror.Options, client mirror.Sender) (bool, error)
+	// Resume returns the body of a record from an offset on. Without before, it needs a strong validator.
+	Resume(ctx context.Context, rec *registry.Record, offset int64, before io.Reader) (io.ReadCloser, error)
 	// Refusal returns an error while the origin refuses the credential of this node.
 	Refusal() error
 	// Unmatched returns the options that no request to the origin has matched.
 	Unmatched() []registry.Unmatched
+}
+
+// Resume returns the body of a parent's record from an offset on. The origin may answer a leaf otherwise than
+// the members, so only a strong validator shows that the body is the same.
+func (s *Server) Resume(ctx context.Context, rec *registry.Record, offset int64) (io.ReadCloser, error) {
+	return s.setup.Load().upstream.Resume(ctx, rec, offset, nil)
 }
 
 // A Setup is what a reload may change.

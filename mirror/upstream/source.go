@@ -90,6 +90,7 @@ func (s *Source) WithInherited(o *mirror.Options) *Source {
 	next.options.PreserveHost, next.options.ContainerRegistry, next.options.Credentials = o.PreserveHost, o.ContainerRegistry, o.Credentials
 	next.options.Website, next.options.Timeout = o.Website, cmp.Or(o.Timeout, s.options.Timeout)
 	next.options.Contents, next.options.ParentLinks, next.options.ParentAuthenticates = o.Contents, o.ParentLinks, o.ParentAuthenticates
+	next.options.Provenance = o.Provenance // so that Resume takes the tickets of the leaf's clients
 	next.timeout.set(next.options.Timeout)
 	next.useServers(*s.passes)
 	return &next
