@@ -20,7 +20,8 @@ func TestOnlyTheBodiesOfABurstWaitForALeafInFiles(t *testing.T) {
 		o.has(body)
 		c := openOver(t, newStore(t), func(o *cache.Options) { o.Memory, o.BodyDir = 8<<20, t.TempDir() }, mirrorOf(o))
 		defer closeCache(t, c)
-		for round, step := range []struct{ atOnce, files int }{{7, 7}, {9, 7 + 9 + 2}} { // each record on disk has a file, too
+		// Each record on disk has a file, too. A body that waits shares that file if the writer has come first.
+		for round, step := range []struct{ atOnce, mostFiles int }{{7, 7}, {9, 7 + 9 + 2}} {
 			var waiting []func() ask.Answer
 			for i := range step.atOnce {
 				key := registry.Key{Registry: "m", Name: fmt.Sprint(round, "/", i, "#")}
@@ -28,8 +29,8 @@ func TestOnlyTheBodiesOfABurstWaitForALeafInFiles(t *testing.T) {
 			}
 			cache.Squeeze(c)
 			time.Sleep(10 * time.Second)
-			if files := c.Bodies().Stats().Files; files != step.files {
-				t.Errorf("%d files for %d answers, want %d", files, step.atOnce, step.files)
+			if files := c.Bodies().Stats().Files; files > step.mostFiles {
+				t.Errorf("%d files for %d answers, want at most %d", files, step.atOnce, step.mostFiles)
 			}
 			for _, read := range waiting {
 				a := read()
