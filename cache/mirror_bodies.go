@@ -295,10 +295,10 @@ func (t *transfer) Read(p []byte) (int, error) {
 		return n, err
 	}
 	if stuck := t.at == t.resumedAt; stuck {
-		if t.holders == nil || t.up.parentSource != nil {
+		if t.holders == nil {
 			return n, err
 		}
-		t.holders = nil // the member has only a beginning, so the origin is next
+		t.holders = nil // the other node has only a beginning, so the origin is next
 	}
 	t.resumedAt = t.at
 	if !t.goOn() {
@@ -365,7 +365,7 @@ func (t *transfer) resume(before io.Reader) (io.ReadCloser, error) {
 	if err == nil {
 		return rest, nil
 	}
-	if via, onLeaf := t.up.mirror.route.(parentRoute); onLeaf && t.up.Origin == nil {
+	if via, onLeaf := t.up.mirror.route.(parentRoute); onLeaf && t.holders != nil && t.up.Origin == nil {
 		if rest, err := t.fromNextParent(via); err == nil {
 			return rest, nil
 		}

@@ -55,11 +55,15 @@ func TestALeafThatLosesItsParentGetsTheRestOfABodyFromTheOrigin(t *testing.T) {
 	text := strings.Repeat("-", head) + "end"
 	for name, c := range map[string]struct {
 		tag, tagOfRest string
+		ignores        string // a field of the request
 		whole          bool
 	}{
-		"same":    {`"1"`, `"1"`, true},
-		"changed": {`"1"`, `"2"`, false},
-		"weak":    {`W/"1"`, `W/"1"`, false},
+		"same":                     {`"1"`, `"1"`, "", true},
+		"same without ranges":      {`"1"`, `"1"`, "Range", true},
+		"changed":                  {`"1"`, `"2"`, "", false},
+		"changed without ranges":   {`"1"`, `"2"`, "Range", false},
+		"changed without If-Range": {`"1"`, `"2"`, "If-Range", false},
+		"weak":                     {`W/"1"`, `W/"1"`, "", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -69,6 +73,7 @@ func TestALeafThatLosesItsParentGetsTheRestOfABodyFromTheOrigin(t *testing.T) {
 				w.Header().Set("Vary", "Accept-Language")
 				if r.URL.Path != "/file" || begun.Swap(true) {
 					w.Header().Set("ETag", c.tagOfRest)
+					r.Header.Del(c.ignores)
 					http.ServeContent(w, r, "", time.Time{}, strings.NewReader(text))
 					return
 				}

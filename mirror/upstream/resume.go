@@ -19,8 +19,9 @@ var errNoResume = errors.New("the origin does not send the rest of the same body
 // Resume returns the body of a record from an offset on, for those who can no longer have it from its first
 // sender. ctx bounds only the head of the response, and has the ticket.
 //
-// It must not join halves of two bodies. So it asks for a range only with a strong validator. Otherwise it
-// asks for the whole body, which must begin with the bytes of before. before may be nil.
+// It must not join halves of two bodies. So it asks for a range only with a strong validator, which the response
+// must repeat, also if it ignores the range. Otherwise it asks for the whole body, which must begin with the bytes
+// of before. before may be nil.
 func (s *Source) Resume(ctx context.Context, rec *registry.Record, offset int64, before io.Reader) (io.ReadCloser, error) {
 	f, err := s.newFetch(ctx, rec.Key.Name)
 	if err != nil {
@@ -50,11 +51,12 @@ func (s *Source) Resume(ctx context.Context, rec *registry.Record, offset int64,
 	alike := resp.Header.Get(field) == validator || !ranged
 	alike = alike && resp.Header.Get("Content-Encoding") == head.Get("Content-Encoding") && !endsWithConnection(resp)
 	isWhole := resp.StatusCode == head.Status && (head.Body.Length < 0 || head.Body.Length == resp.ContentLength)
+	selection := mirror.SelectionOf(s.options.SelectedBy(resp.Header["Vary"], head.Audience), f.ticket.Fields())
 	switch {
 	case alike && ranged && isRest(resp, offset, head.Body.Length):
 		return resp.Body, nil
-	case alike && isWhole && before != nil && f.mayShare(resp) && mirror.SelectionOf(s.options.SelectedBy(resp.Header["Vary"], head.Audience), f.ticket.Fields()) == head.Selection:
-		return &continued{ReadCloser: resp.Body, before: before}, nil
+	case alike && isWhole && f.mayShare(resp) && selection == head.Selection:
+		return &continued{ReadCloser: resp.Body, unskipped: offset, before: before}, nil
 	}
 	resp.Body.Close()
 	return nil, errNoResume
@@ -77,16 +79,18 @@ func (f *fetch) mayShare(resp *http.Response) bool {
 	return judge(f.options, f.name, rule, resp.StatusCode, resp.Header, time.Now(), true).why == "" && !f.variesFreely(resp.Header)
 }
 
-// A continued body leaves out its beginning, which must be the bytes of before.
+// A continued body leaves out its beginning.
 type continued struct {
 	io.ReadCloser
-	before io.Reader // nil: they were compared
-	err    error
+	unskipped int64     // the length of that beginning, until the first Read
+	before    io.Reader // what it must be; nil: a strong validator vouches for it
+	err       error
 }
 
 func (c *continued) Read(p []byte) (int, error) {
-	if c.before != nil {
-		c.before, c.err = nil, c.skip(c.before)
+	if c.unskipped > 0 {
+		c.err = c.skip()
+		c.unskipped = 0
 	}
 	if c.err != nil {
 		return 0, c.err
@@ -94,13 +98,16 @@ func (c *continued) Read(p []byte) (int, error) {
 	return c.ReadCloser.Read(p)
 }
 
-func (c *continued) skip(before io.Reader) error {
-	ours, theirs := sha256.New(), sha256.New()
-	n, err := io.Copy(ours, before)
-	if err == nil {
-		_, err = io.CopyN(theirs, c.ReadCloser, n)
+func (c *continued) skip() error {
+	theirs := sha256.New()
+	if _, err := io.CopyN(theirs, c.ReadCloser, c.unskipped); err != nil {
+		return errNoResume
 	}
-	if err != nil || !bytes.Equal(ours.Sum(nil), theirs.Sum(nil)) {
+	if c.before == nil {
+		return nil
+	}
+	ours := sha256.New()
+	if _, err := io.Copy(ours, c.before); err != nil || !bytes.Equal(ours.Sum(nil), theirs.Sum(nil)) {
 		return errNoResume
 	}
 	return nil
