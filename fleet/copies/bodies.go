@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 
 	"github.com/edgecache/edgecache/fleet/link"
 	"github.com/edgecache/edgecache/internal/model/ask"
@@ -22,14 +23,30 @@ func (l *Leaf) OpenBody(ctx context.Context, _ string, key registry.Key, id stri
 		}
 		done := s.conn.Expect()
 		body, err := s.bodies.Open(ctx, transfer.Request{Key: key, ID: id, Offset: offset})
-		if done(); errors.Is(err, transfer.ErrNoBody) {
+		if err == nil {
+			return expectedBody{body, sync.OnceFunc(done)}, nil
+		}
+		done()
+		if errors.Is(err, transfer.ErrNoBody) {
 			return nil, ask.ErrNoBody
 		}
-		if err == nil || s.conn.Context().Err() == nil {
-			return body, err
+		if s.conn.Context().Err() == nil {
+			return nil, err
 		}
 		l.lose(s)
 	}
+}
+
+// An expectedBody counts as an answer under way until it is closed. So a leaf that moves to another
+// parent lets it arrive first, because after a purge nobody else may have that version.
+type expectedBody struct {
+	io.ReadCloser
+	done func()
+}
+
+func (b expectedBody) Close() error {
+	b.done()
+	return b.ReadCloser.Close()
 }
 
 // bodiesUp returns a leaf's end of the transfers on a connection.

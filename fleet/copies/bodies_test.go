@@ -64,6 +64,24 @@ func TestALeafReadsABodyFromItsNextParent(t *testing.T) {
 	})
 }
 
+func TestABodyCountsAsAnAnswerUnderWayUntilItIsClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		above, _ := holding(t)
+		leaf := leafOf(above)
+		body, err := leaf.Leaf.OpenBody(t.Context(), "", bodyKey, "0f", 7)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pass(time.Second)
+		during := leaf.line.AtLeaf.Expects()
+		body.Close()
+		pass(time.Second)
+		if after := leaf.line.AtLeaf.Expects(); !during || after {
+			t.Errorf("an answer is expected while the body is open: %t; afterwards: %t", during, after)
+		}
+	})
+}
+
 func TestABodyEndsWithTheLeafsRights(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		above, held := holding(t)

@@ -95,11 +95,15 @@ func (c *Conn) Audit(what, detail string, err error) {
 	}
 }
 
-// Expect says that somebody waits for an answer, until done is called. A leaf bears less silence meanwhile.
+// Expect says that somebody waits for an answer, until done is called. Meanwhile a leaf bears less
+// silence, and puts off a move to another parent for up to a second.
 func (c *Conn) Expect() (done func()) {
 	c.expected.Add(1)
 	return func() { c.expected.Add(-1) }
 }
+
+// Expects reports whether somebody waits for an answer, see [Conn.Expect].
+func (c *Conn) Expects() bool { return c.expected.Load() > 0 }
 
 // Progress counts the frames of package copies, and the parts of long frames, that have come.
 func (c *Conn) Progress() uint64 { return c.progress.Load() }

@@ -146,7 +146,7 @@ func (u *uplink) moveTo(o *offer, motive error) {
 		return
 	}
 	_ = retry.Sleep(u.conn.ctx, o.trip) // if the connection ends, there is nothing to wait for
-	for n := 0; n < mostGlances && u.conn.expected.Load() > 0; n++ {
+	for n := 0; n < mostGlances && u.conn.Expects(); n++ {
 		_ = retry.Sleep(u.conn.ctx, glance)
 	}
 	if u.choose(o) {

@@ -95,7 +95,7 @@ func (u *uplink) watch() {
 	u.ping()
 	for tick := 1; retry.Sleep(u.conn.ctx, tickEvery) == nil; tick++ {
 		unheard, unsaid := in.tick(&u.socket.reads), out.tick(&u.socket.writes)
-		if unanswered++; unheard == 0 || u.conn.expected.Load() == 0 {
+		if unanswered++; unheard == 0 || !u.conn.Expects() {
 			unanswered = 0
 		}
 		trips := func(n time.Duration) int { return int(n * u.leaf.trip() / tickEvery) }
