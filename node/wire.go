@@ -44,7 +44,9 @@ func (n *Node) cacheOptions(cfg *config.Config, regs []cache.Registry) cache.Opt
 	o := cfg.Cache
 	o.Registries, o.Node, o.ReadyAfter = regs, cfg.Node.Name, cfg.Node.ReadyAfter
 	o.Logger, o.Trace = n.log, n.tracing.trace
-	o.Respell, o.Refusal, o.Resume = n.mirrors.respell, n.mirrors.refusal, n.mirrors.resume
+	o.Respell = n.mirrors.respell
+	o.Refusal = n.mirrors.refusal
+	o.Resume = n.mirrors.resume
 	o.Invalidated = n.invalidated
 	if h := n.freezes.History; h != nil {
 		o.Replaced, o.SpotChecks = h.Replaced, h.IsOn

@@ -195,7 +195,9 @@ func (t *trial) take(v *verdict, began, now time.Time) {
 }
 
 func (t *trial) settle(v *verdict) {
-	t.settled, t.doubt, t.open = v, nil, false
+	t.settled = v
+	t.doubt = nil
+	t.open = false
 }
 
 // judge compares two answers of one moment.

@@ -62,7 +62,8 @@ func (l *local) filter(ctx context.Context, q *question, a *answer) (overran boo
 	s.LaterTags = q.Selectors.LaterTags
 	if q.Selectors.Expr != "" {
 		var err error
-		if s.Expr, err = l.expr(ctx, q.Selectors.Expr); err != nil {
+		s.Expr, err = l.expr(ctx, q.Selectors.Expr)
+		if err != nil {
 			*a = answer{}
 			return false
 		}
@@ -96,7 +97,8 @@ func (l *local) filter(ctx context.Context, q *question, a *answer) (overran boo
 
 func (l *local) serve(rec *registry.Record, s *registry.Select, by registry.Attrs, a *answer) (overran bool) {
 	var err error
-	if a.Got.Record, a.Exposed, err = l.bench.Serve(rec, s, by); err == nil {
+	a.Got.Record, a.Exposed, err = l.bench.Serve(rec, s, by)
+	if err == nil {
 		return false
 	}
 	a.Outcome, a.Why = fails, err.Error()

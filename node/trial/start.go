@@ -271,7 +271,8 @@ type attempt struct {
 func (s *Start) newAttempt(setup *Setup, h hearing) *attempt {
 	a := &attempt{setup: setup, witness: h.witnesses[0], began: time.Now()}
 	var err error
-	if a.own, err = s.trials.newLocal(setup, live{s.trials.Cache, s.began}); err != nil {
+	a.own, err = s.trials.newLocal(setup, live{s.trials.Cache, s.began})
+	if err != nil {
 		s.end("the filters do not start for it: " + err.Error())
 		return nil
 	}
@@ -315,7 +316,9 @@ func (s *Start) judge(a *attempt, before standing) {
 	isOutage := !slices.ContainsFunc(a.trials, func(t *trial) bool { return t.last.was.Outcome == found && !t.last.was.Stale })
 	switch {
 	case possible != "" && (certain != "" || a.doubted() > patient):
-		now.unready, now.plugin, now.loses = true, plugin, possible
+		now.unready = true
+		now.plugin = plugin
+		now.loses = possible
 	case possible != "":
 		now.unready = before.unready
 	case !isCompared && isUnanswered: // in an outage, the member serves what it has, and compares later

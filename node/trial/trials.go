@@ -103,7 +103,8 @@ func (t *Trials) try(ctx context.Context, former, next *Setup, list changes) (fo
 	defer is.close()
 	was, err := t.newBeside(former, list)
 	if err != nil { // a file of the former settings is gone, so only the running adapter can answer
-		if was, err = t.newLocal(former, live{engine: t.Cache}); err != nil {
+		was, err = t.newLocal(former, live{engine: t.Cache})
+		if err != nil {
 			return nil
 		}
 	}

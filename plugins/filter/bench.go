@@ -134,7 +134,8 @@ func (b *Bench) serve(rec *registry.Record, s *registry.Select, client registry.
 		}
 		overruled := slices.Contains(out.Filters, registry.FilterOutcome{Filter: f.options.Name, Outcome: "min_keep"})
 		exposed = exposed || overruled && f.options.protects()
-		if got.Document, err = f.rewritten(client, rec, got.Document); err != nil {
+		got.Document, err = f.rewritten(client, rec, got.Document)
+		if err != nil {
 			return nil, false, err
 		}
 	}

@@ -43,11 +43,13 @@ func (c *Chain) CompareHandlers(ctx context.Context, former, next Options) guest
 	allowed, bound := former.reach()
 	allows, binds := next.reach()
 	var err error
-	if t.old, err = newHandlerProbe(former.Loaded, former.Config, bound); err != nil {
+	t.old, err = newHandlerProbe(former.Loaded, former.Config, bound)
+	if err != nil {
 		return t.Comparison
 	}
 	defer t.old.close()
-	if t.next, err = newHandlerProbe(next.Loaded, next.Config, binds); err != nil {
+	t.next, err = newHandlerProbe(next.Loaded, next.Config, binds)
+	if err != nil {
 		t.Requests++
 		t.Differences = []guest.Difference{{Request: "the start", Change: guest.ChangeFails, New: err.Error()}}
 		return t.Comparison
