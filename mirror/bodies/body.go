@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgecache/edgecache/mirror/bodies/pagecache"
 	"github.com/edgecache/edgecache/mirror/bodies/segment"
 	"github.com/edgecache/edgecache/registry"
 )
@@ -34,7 +35,8 @@ type body struct {
 
 	dismissed atomic.Bool // the store wants its room back, see [Store.dismissLocked]
 
-	item segment.Item // its part of the file, if that is a segment; it does not change once the store has the body
+	item  segment.Item   // its part of the file, if that is a segment; it does not change once the store has the body
+	pages pagecache.View // of the file
 
 	// The store's mutex protects these.
 	slot     int32         // 0: it is no whole file

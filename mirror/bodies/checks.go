@@ -5,8 +5,6 @@ import (
 	"io"
 	"os"
 	"time"
-
-	"github.com/edgecache/edgecache/mirror/bodies/pagecache"
 )
 
 // A device can damage a file without a sign, so bytes that come from it are checked before anybody gets them.
@@ -118,7 +116,7 @@ func (b *body) check(block int64, mustExist bool) (sendable bool, err error) {
 	// The page cache is asked first. Whoever fills it has voided the checks before.
 	evicted := false
 	if b.local {
-		cached, err := pagecache.Has(b.file, b.item.Offset()+x.from, x.to-x.from)
+		cached, err := b.pages.Has(b.file, b.item.Offset()+x.from, x.to-x.from)
 		sendable = err == nil
 		evicted = sendable && !cached
 	}

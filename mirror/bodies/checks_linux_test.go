@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/edgecache/edgecache/internal/testkit"
 	"github.com/edgecache/edgecache/mirror/bodies"
 	"github.com/edgecache/edgecache/mirror/bodies/pagecache"
 )
@@ -186,4 +187,18 @@ func TestReadsOfAnySizeAtAnyOffsetGetTheirBytes(t *testing.T) {
 		}
 		r.Close()
 	}
+}
+
+func TestAClosedFileLeavesNoMappingThatWouldKeepItsRoom(t *testing.T) {
+	dir := t.TempDir()
+	s := open(t, bodies.Options{Dir: dir})
+	r := must(s.Open(key, put(t, s, noise(4<<20))))
+	must(0, r.Start(0, 4<<20))
+	must(0, r.Close())
+	mappings := func() int { return bytes.Count(must(os.ReadFile("/proc/self/maps")), []byte(dir)) }
+	if n := mappings(); n > 1 {
+		t.Errorf("%d mappings of one file", n)
+	}
+	s.Close()
+	testkit.Until(t, "the mapping has ended", func() bool { return mappings() == 0 })
 }

@@ -219,7 +219,7 @@ func (s *Store) IsReady(id string) bool {
 	if trusted || !isOpen {
 		return trusted
 	}
-	if cached, _ := pagecache.Has(b.file, b.item.Offset(), b.length); !cached { // CheckReady tells operators of an error
+	if cached, _ := b.pages.Has(b.file, b.item.Offset(), b.length); !cached { // CheckReady tells operators of an error
 		return false
 	}
 	s.mu.Lock()

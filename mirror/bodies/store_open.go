@@ -15,7 +15,7 @@ import (
 // A whole file has a body only while it is open. All readers share that descriptor, and the files
 // that were used last stay open. Of the others, the store knows only what its index has.
 
-// mostOpen bounds the memory of the open files, of which each takes about 1 KB.
+// mostOpen bounds the memory of the open files, of which each takes about 1 KB and a mapping.
 const mostOpen = 8192
 
 // find returns the body with an id, and opens its file if need be. The caller must call [body.unuse].
@@ -181,7 +181,11 @@ func (s *Store) closeIdleLocked(n int) {
 
 // closeFile does not wait, because its callers hold locks, and the disk may hang. It may be called on nil.
 func (b *body) closeFile() {
-	if b != nil && b.file != nil {
-		go b.file.Close() // the checksums show what a late error has lost
+	if b == nil || b.file == nil {
+		return
 	}
+	go func() {
+		_ = b.file.Close() // the checksums show what a late error has lost
+		b.pages.Close()
+	}()
 }

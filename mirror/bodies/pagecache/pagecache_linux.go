@@ -2,33 +2,16 @@ package pagecache
 
 import (
 	"errors"
-	"fmt"
 	"os"
-	"slices"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
-// Has reports whether the page cache has all of a part of a file. The mapping is never read.
+// Has reports whether the page cache has all of a part of a file.
 func Has(file *os.File, from, length int64) (cached bool, err error) {
-	before := from % int64(os.Getpagesize())
-	from, length = from-before, length+before
-	err = Control(file, func(fd int) error {
-		mapped, err := unix.Mmap(fd, from, int(length), unix.PROT_NONE, unix.MAP_SHARED)
-		if err != nil {
-			return fmt.Errorf("mmap is refused: %w", err)
-		}
-		defer unix.Munmap(mapped)
-		pages := make([]byte, (len(mapped)-1)/os.Getpagesize()+1)
-		_, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])), uintptr(length), uintptr(unsafe.Pointer(&pages[0])))
-		if errno != 0 {
-			return fmt.Errorf("mincore is refused: %w", errno)
-		}
-		cached = !slices.ContainsFunc(pages, func(page byte) bool { return page&1 == 0 })
-		return nil
-	})
-	return cached, err
+	var v View
+	defer v.Close()
+	return v.Has(file, from, length)
 }
 
 // NoReadahead makes reads through a descriptor fetch only the pages that they ask for.
