@@ -2,6 +2,7 @@ package main
 
 import (
 	"os/exec"
+	"strings"
 	"testing"
 	"time"
 )
@@ -52,7 +53,7 @@ func TestAReleaseWithoutAGivenVersionHasANumber(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if number, err := packageVersion(version, noon); err != nil || number < "0.5" {
+	if number, err := packageVersion(version, noon); err != nil || strings.HasPrefix(number, "0.0.0") {
 		t.Errorf("%s is %s for packages: %v", version, number, err)
 	}
 }
