@@ -1,6 +1,7 @@
 package cache_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -207,12 +208,19 @@ func TestHardInvalidationReachesWhoWaitsForARefresh(t *testing.T) {
 	})
 }
 
+// idleWorkers reads the stacks, because [runtime.NumGoroutine] can be off by dozens while goroutines end.
+func idleWorkers() int {
+	synctest.Wait()
+	stacks := make([]byte, 4<<20)
+	stacks = stacks[:runtime.Stack(stacks, true)]
+	return bytes.Count(stacks, []byte("workers.(*Pool).workShift("))
+}
+
 func TestGoroutinesOfFlightsEndWhenTheyHaveNothingToDo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := registrytest.NewFake("r")
 		f.SetDelay(time.Second)
 		c := open(t, nil, unwatched("r", f))
-		before := runtime.NumGoroutine()
 		crowd := func() {
 			var callers sync.WaitGroup
 			for i := range 50 {
@@ -220,11 +228,12 @@ func TestGoroutinesOfFlightsEndWhenTheyHaveNothingToDo(t *testing.T) {
 			}
 			callers.Wait()
 		}
+		before := idleWorkers()
 		crowd()
+		waiting := idleWorkers() - before
 		time.Sleep(5 * time.Second)
-		synctest.Wait()
-		if n := runtime.NumGoroutine() - before; n > 10 { // the runtime has some of its own
-			t.Errorf("%d of the goroutines of 50 flights are left", n)
+		if left := idleWorkers() - before; waiting == 0 || left > 0 {
+			t.Errorf("%d of the %d goroutines of 50 flights are left", left, waiting)
 		}
 		crowd()
 		closing := time.Now()
