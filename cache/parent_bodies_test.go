@@ -34,7 +34,7 @@ func TestOnlyTheBodiesOfABurstWaitForALeafInFiles(t *testing.T) {
 			}
 			for _, read := range waiting {
 				a := read()
-				r, err := c.OpenBodyFor(a.Key, mirror.BodyOf(c.Referring(a.Record)).ID, 0, nil)
+				r, err := c.OpenBodyFor(a.Key, mirror.BodyOf(a.Record).ID, 0, nil)
 				if err != nil {
 					t.Fatal(err)
 				}
